@@ -49,3 +49,8 @@ test('an old machine that does no work goes first, and then one of the zone with
   expect(nextMove(ill, bounds)).toEqual({ step: 'start' });
   expect(nextMove([...ill, fresh('4', { isReady: false })], bounds)).toEqual({ step: 'end', id: '3' });
 });
+
+test("a small group goes on with Auto Scaling's default percentages, which spare none of its machines", () =>
+  expect(nextMove([old('1'), old('2')], boundsOf(2, { minHealthyPercentage: 90, maxHealthyPercentage: 100 }))).toEqual({
+    step: 'start',
+  }));

@@ -29,12 +29,9 @@ export type Move =
 
 export function boundsOf(machines: number, { minHealthyPercentage, maxHealthyPercentage }: Preferences): Bounds {
   const most = Math.floor((machines * maxHealthyPercentage) / 100);
-  return {
-    machines,
-    readyMin: Math.ceil((machines * minHealthyPercentage) / 100),
-    // A part of a machine is one: two machines at 134 percent are three.
-    machinesMax: maxHealthyPercentage > 100 ? Math.max(machines + 1, most) : machines,
-  };
+  const readyMin = Math.ceil((machines * minHealthyPercentage) / 100);
+  // Where the percentages leave no room for a whole machine, Auto Scaling starts one more all the same.
+  return { machines, readyMin, machinesMax: Math.max(most, readyMin + 1) };
 }
 
 export function nextMove(members: readonly Member[], { machines, readyMin, machinesMax }: Bounds): Move {

@@ -19,7 +19,7 @@ const policySchema = z.object({
       MinHealthyPercentage: percentage,
       MaxHealthyPercentage: percentage,
       InstanceWarmup: z.coerce.number(),
-      SkipMatching: z.literal(true),
+      SkipMatching: z.boolean().default(false),
     }),
   }),
 });
@@ -104,10 +104,13 @@ export function createRefreshes(world: World, { balancers, settle, say, only }: 
   return {
     all: runs,
     follow: async ({ resource, stack: { region }, physicalId: groupName }) => {
-      const policy = policySchema.safeParse(resource.UpdatePolicy);
-      if (resource.Type !== 'AWS::AutoScaling::AutoScalingGroup' || !policy.success) return;
+      if (
+        resource.Type !== 'AWS::AutoScaling::AutoScalingGroup' ||
+        !('AutoScalingInstanceRefresh' in Object(resource.UpdatePolicy))
+      )
+        return;
       if (only !== undefined && region !== only) return;
-      const own = policy.data.AutoScalingInstanceRefresh.Preferences;
+      const own = policySchema.parse(resource.UpdatePolicy).AutoScalingInstanceRefresh.Preferences;
       await settle();
       const { run, ended } = begin(
         { region, groupName },
