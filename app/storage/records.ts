@@ -4,6 +4,9 @@ import type { Hex } from '../accounts/hex.ts';
 import type { SpelledAccount } from '../accounts/spellings.ts';
 import type { VerifierVersion } from '../accounts/verifier.ts';
 
+/** The salt of an account whose password is dead: its owner has to reset it by mail. */
+export const FORCED_RESET_SALT = 'ff'.repeat(32);
+
 /** An account without the parts that only dbwriters can open. */
 export interface AccountRecord {
   readonly uid: Hex;
@@ -18,7 +21,7 @@ export interface AccountRecord {
   readonly keysChangedAt: number;
   readonly createdAt: number;
   readonly verifierVersion: VerifierVersion;
-  /** 32 bytes. All `ff` means that an operator requires a password reset. */
+  /** 32 bytes, or {@link FORCED_RESET_SALT}. */
   readonly authSalt: Hex;
   readonly lockedAt: number | null;
   /** The Accept-Language of the client that made the account. */

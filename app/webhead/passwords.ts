@@ -5,12 +5,10 @@ import { serviceError } from '../accounts/service-errors.ts';
 import { accountOfAddress } from '../storage/account-of-address.ts';
 import type { StretchedPassword } from '../storage/commands/values.ts';
 import type { Requester } from '../storage/ports.ts';
-import type { AccountRecord } from '../storage/records.ts';
+import { type AccountRecord, FORCED_RESET_SALT } from '../storage/records.ts';
 import type { WebheadService } from './service.ts';
 
 const SALT_BYTES = 32;
-/** The salt with which an operator requires a password reset. */
-const FORCED_RESET_SALT = 'f'.repeat(2 * SALT_BYTES);
 
 interface PasswordClaim {
   readonly email: string;

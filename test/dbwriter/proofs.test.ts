@@ -103,6 +103,16 @@ describe('a password', () => {
     expect(checkPassword(account, { ...password, verifierVersion: 2 }, TEST_KEYRING).outcome).toBe('password-moved');
   });
 
+  test('that must be reset is never right, whatever salt a webhead names beside its verifier', async () => {
+    const { uid, password } = await signUp();
+    const account = await fixture.store.sealedAccountByUid(uid, CONTEXT);
+    if (account === undefined) throw new Error('no account');
+    const authSalt = 'f'.repeat(64);
+    expect(checkPassword({ ...account, authSalt }, { ...password, authSalt }, TEST_KEYRING).outcome).toBe(
+      'password-moved',
+    );
+  });
+
   test('of a locked account opens nothing, the right one neither', async () => {
     const { uid, password } = await signUp();
     const evidence = { uid, email: EMAIL, password, request: CONTEXT };

@@ -11,7 +11,7 @@ import {
 } from '../../accounts/sealing.ts';
 import type { StretchedPassword } from '../../storage/commands/values.ts';
 import type { AccountKey, Requester } from '../../storage/ports.ts';
-import type { AccountRecord, SealedAccountRecord } from '../../storage/records.ts';
+import { type AccountRecord, FORCED_RESET_SALT, type SealedAccountRecord } from '../../storage/records.ts';
 import type { TooManyGuesses } from '../limits/limits.ts';
 import { type CommandContext, CommandRefused } from './context.ts';
 import { rememberSpelling, spellingToTry } from './spellings.ts';
@@ -93,7 +93,9 @@ export function checkPassword(
   keyring: SealingKeyring,
 ): PasswordChecked {
   const { authSalt, verifierVersion } = account;
-  if (password.authSalt !== authSalt || password.verifierVersion !== verifierVersion) {
+  // The verifier of a dead password is still sealed with the keys, and a caller may name any salt beside it.
+  const isDead = authSalt === FORCED_RESET_SALT;
+  if (isDead || password.authSalt !== authSalt || password.verifierVersion !== verifierVersion) {
     return { outcome: 'password-moved', authSalt, verifierVersion };
   }
   const secrets = openSecrets(account, keyring);
