@@ -107,6 +107,18 @@ export function eventTopicArn(environment: Environment, region: Region): string 
   return `arn:aws:sns:${region.name}:${environment.account}:${eventTopicName(environment)}`;
 }
 
+/** The log group with what a restore of the ring must not take back. */
+export function journalName({ name }: Environment): string {
+  return `/picl-idp/${name}/journal`;
+}
+
+/** A journal is kept more than twice as long as backups: the oldest one may have been taken while the ring was restored to the oldest of that time. */
+export const JOURNAL_DAYS = 90;
+
+export function journalArn(environment: Environment, region: Region): string {
+  return `arn:aws:logs:${region.name}:${environment.account}:log-group:${journalName(environment)}`;
+}
+
 /** The queue in which account events wait for a region's token servers. */
 export function eventQueueName(environment: Environment): string {
   return `${eventTopicName(environment)}-tokens`;
@@ -164,4 +176,11 @@ export function logArchiveName(environment: Environment, region: Region): string
 /** The namespace of CloudWatch in which an environment's own figures are. */
 export function metricsNamespace({ name }: Environment): string {
   return `picl-idp/${name}`;
+}
+
+/** By this tag the backup plan finds a volume. */
+export const BACKUP_TAG = 'picl-idp:backup';
+
+export function backupTagValue({ name }: Environment): string {
+  return `${name}/ring`;
 }

@@ -71,6 +71,15 @@ export const DBWRITER_SETTINGS = z
       .regex(/^arn:aws:sns:[a-z0-9-]+:\d{12}:[\w-]+$/, { error: 'the ARN of a topic of SNS' })
       .optional()
       .describe('where other services are told of accounts; unset: only those that share the store are'),
+    DBWRITER_JOURNAL: z
+      .string()
+      .regex(/^(file:\/.+|arn:aws:logs:[a-z0-9-]+:\d{12}:log-group:[\w./-]+)$/, {
+        error: 'the ARN of a log group of CloudWatch, or file:/PATH',
+      })
+      .optional()
+      .describe(
+        'where deletions and new passwords are noted, so that no restore of the ring undoes them; unset: nowhere',
+      ),
     DBWRITER_LIMITS: flag.default(true).describe('count and block abuse'),
     DBWRITER_LOCKOUT: flag.default(true).describe('lock an account after many wrong passwords'),
     DBWRITER_RESEND_BLACKOUT_MS: integerFrom(0, DAY_MS)

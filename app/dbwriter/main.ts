@@ -12,6 +12,7 @@ import type { Log } from '../platform/log.ts';
 import { readQueue } from '../platform/queue-reader.ts';
 import { readJsonSecret, readPairSecrets } from '../platform/secrets.ts';
 import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS } from '../storage/commands/table.ts';
+import { openJournal } from '../storage/journal/journal.ts';
 import { openStore, type Store } from '../storage/open.ts';
 import { storeOf } from '../storage/settings.ts';
 import { createAssignmentCommands } from './assignments/assign-user.ts';
@@ -21,6 +22,7 @@ import { handleBounceMessage } from './bounces.ts';
 import { createCommands } from './commands/create-commands.ts';
 import { type DbwriterConfig, readDbwriterConfig } from './config.ts';
 import { deliverToAssignments, deliverToTopic } from './events/deliveries.ts';
+import { startJournaling } from './events/journaling.ts';
 import { startEventRelay } from './events/relay.ts';
 import { readKeyring } from './keyring.ts';
 import { createLimits } from './limits/limits.ts';
@@ -92,6 +94,8 @@ await runService({
       drainMs: config.DBWRITER_DRAIN_MS,
     });
     const stopRelay = await startRelay(config, { store, accountsHost, now, log });
+    const { DBWRITER_JOURNAL: journal } = config;
+    const stopJournal = journal === undefined ? undefined : startJournaling(openJournal(journal), { store, now, log });
     const stopVisits = startMailVisits({ store, queue, now, log });
     const stopPruning = startPruning({
       store,
@@ -123,7 +127,14 @@ await runService({
     log.info({ port: listeningPort(app) }, 'listening');
     return {
       stop: async () => {
-        await Promise.all([app.drainAndClose(), stopPruning(), stopVisits(), stopRelay?.(), bounces?.stop()]);
+        await Promise.all([
+          app.drainAndClose(),
+          stopPruning(),
+          stopVisits(),
+          stopRelay?.(),
+          stopJournal?.(),
+          bounces?.stop(),
+        ]);
         await queue.stop();
         mailer.close();
         await storage?.close();

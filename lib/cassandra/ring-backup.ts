@@ -7,10 +7,9 @@ import { isWitness, servingRegions } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { allowed, assumedBy, type PolicyStatement, policy } from '../machine/policy.ts';
-import { ec2Arn, ringKeyAlias } from '../names.ts';
+import { BACKUP_TAG, backupTagValue, ec2Arn, ringKeyAlias } from '../names.ts';
 import { retainWith } from '../retention.ts';
 
-const BACKUP_TAG = 'picl-idp:backup';
 /** Longer than a fault may go unnoticed, shorter than the rows that say that an account has ended stay. */
 export const RETENTION_DAYS = 35;
 /** The shortest retention that the vault's lock allows. */
@@ -29,7 +28,7 @@ export function isBackedUp(environment: Environment, region: Region): boolean {
 
 /** By these tags the plan finds a volume; none where nothing is backed up. */
 export function backupTags(environment: Environment, region: Region): Readonly<Record<string, string>> {
-  return isBackedUp(environment, region) ? { [BACKUP_TAG]: tagValue(environment) } : {};
+  return isBackedUp(environment, region) ? { [BACKUP_TAG]: backupTagValue(environment) } : {};
 }
 
 export interface RingBackupProps {
@@ -47,7 +46,7 @@ export interface RingBackupProps {
  * stays for good. To choose it, add `changeableForDays`: the lock can then be removed for at least three days.
  * Environments that do not keep data have none: snapshots would outlive the night, and a vault with snapshots cannot be deleted. Nor has a
  * witness's region: it has only claims, which both other regions have and back up.
- * A snapshot has tables and commit log as a power cut would leave them: a node starts from it as after a power cut.
+ * A snapshot has tables and commit log as a power cut would leave them: `picl-idp ring restore` starts nodes on it.
  * Failure behaviour: a missed day is made up by the next one. With a region lost, its last copies are in the other one.
  */
 export class RingBackup extends Construct {
@@ -98,16 +97,12 @@ export class RingBackup extends Construct {
         selectionName: 'ring-volumes',
         iamRoleArn: role.attrArn,
         listOfTags: [
-          { conditionType: 'STRINGEQUALS', conditionKey: BACKUP_TAG, conditionValue: tagValue(environment) },
+          { conditionType: 'STRINGEQUALS', conditionKey: BACKUP_TAG, conditionValue: backupTagValue(environment) },
         ],
       },
     });
     acknowledge(role, findingsLeft(environment, { region, others }));
   }
-}
-
-function tagValue({ name }: Environment): string {
-  return `${name}/ring`;
 }
 
 function vaultName({ name }: Environment): string {
@@ -133,7 +128,7 @@ function snapshotStatements(
   const { region, others } = regions;
   const reached = [region, ...others];
   const { snapshots, volumes, keysElsewhere } = openResources(environment, regions);
-  const ofTheRing = { StringEquals: { [`aws:ResourceTag/${BACKUP_TAG}`]: tagValue(environment) } };
+  const ofTheRing = { StringEquals: { [`aws:ResourceTag/${BACKUP_TAG}`]: backupTagValue(environment) } };
   const ofTheAlias = { 'ForAnyValue:StringEquals': { 'kms:ResourceAliases': ringKeyAlias(environment) } };
   const forAws = { Bool: { 'kms:GrantIsForAWSResource': 'true' } };
   const throughEc2 = { StringEquals: { 'kms:ViaService': reached.map(({ name }) => `ec2.${name}.amazonaws.com`) } };

@@ -33,6 +33,8 @@ export interface ClusterPlan {
   readonly settings: Settings;
   /** Settings without effect today, for releases that do not start without them. @default - none */
   readonly forOlderReleases?: Settings;
+  /** Names of settings that a release which does not know them goes without. @default - none: such a release is refused */
+  readonly onlyWhereKnown?: readonly string[];
   readonly statements: readonly PolicyStatement[];
   /** Whether operators may open a session on a machine without breaking glass. */
   readonly sessions: boolean;
@@ -120,7 +122,14 @@ export class Cluster extends Construct {
       instanceType: size.instanceType,
       securityGroup: this.machines,
       subnetIds: network.subnetIds(plan.subnets),
-      files: [{ name: plan.role, settings: plan.settings, forOlderReleases: plan.forOlderReleases ?? {} }],
+      files: [
+        {
+          name: plan.role,
+          settings: plan.settings,
+          forOlderReleases: plan.forOlderReleases ?? {},
+          onlyWhereKnown: plan.onlyWhereKnown ?? [],
+        },
+      ],
       machinesMin: size.machinesMin,
       machinesMax: size.machinesMax,
       targetGroupArns: this.balancer.targetGroupArns,

@@ -42,7 +42,7 @@ export function selectEach(
  * settings. A default that is new since the release is left out, so that its program goes on as it did.
  */
 function selectSettings(
-  { name, settings, forOlderReleases = {} }: SettingsFile,
+  { name, settings, forOlderReleases = {}, onlyWhereKnown = [] }: SettingsFile,
   release: RecordedRelease,
 ): Selection<Settings> {
   const today = RELEASE_OF_SOURCES.settings[name];
@@ -54,7 +54,9 @@ function selectSettings(
   const isRequired = (setting: string) => known[setting] === 'required';
   const meant = new Map([
     ...Object.entries(forOlderReleases).filter(([setting]) => isRequired(setting)),
-    ...Object.entries({ ...defaults, ...settings }),
+    ...Object.entries({ ...defaults, ...settings }).filter(
+      ([setting]) => setting in known || !onlyWhereKnown.includes(setting),
+    ),
   ]);
   const inOrder = [...new Set([today, known, settings].flatMap(Object.keys))];
   const selected = inOrder.flatMap((setting) => {

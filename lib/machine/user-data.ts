@@ -12,6 +12,8 @@ export interface SettingsFile {
   readonly settings: Settings;
   /** Settings without effect today, for releases that do not start without them. @default - none */
   readonly forOlderReleases?: Settings;
+  /** Names of settings that a release which does not know them goes without. @default - none: such a release is refused */
+  readonly onlyWhereKnown?: readonly string[];
 }
 
 export interface UserDataOptions {

@@ -5,7 +5,15 @@ import type { Environment, Region } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';
 import { allowed } from '../machine/policy.ts';
 import { checkedSettings, textSettings } from '../machine/user-data.ts';
-import { accountsUrl, bounceQueueName, eventTopicArn, internalName, queueUrl, secretReference } from '../names.ts';
+import {
+  accountsUrl,
+  bounceQueueName,
+  eventTopicArn,
+  internalName,
+  journalArn,
+  queueUrl,
+  secretReference,
+} from '../names.ts';
 import { SMTP_PORT } from '../ports.ts';
 import { listenSettings, ringSettings } from './machine-settings.ts';
 import { mailSinkAddress } from './mail-sink.ts';
@@ -32,6 +40,7 @@ export function dbwriterPlan(environment: Environment, region: Region): ClusterP
     DBWRITER_MAIL_CONTENT_URL: `${url}/pages`,
     DBWRITER_MAIL_SYNC_URL: `${url}/pages/connect`,
     DBWRITER_EVENT_TOPIC_ARN: eventTopicArn(environment, region),
+    DBWRITER_JOURNAL: journalArn(environment, region),
   });
   const pairs = ['webhead-dbwriter', 'tokenserver-dbwriter', 'operator-dbwriter'] as const;
   const secrets = ['sealing-keyring', ...pairs, 'ring-role/dbwriter'] as const;
@@ -40,9 +49,11 @@ export function dbwriterPlan(environment: Environment, region: Region): ClusterP
     subnets: 'dbwriter',
     settings,
     forOlderReleases: textSettings({ DBWRITER_RESEND_BLACKOUT_MS: 10 * MINUTE_MS }),
+    onlyWhereKnown: ['DBWRITER_JOURNAL'],
     statements: [
       readsSecrets(environment, region, secrets),
       allowed(['sns:Publish'], [eventTopicArn(environment, region)]),
+      allowed(['logs:CreateLogStream', 'logs:PutLogEvents'], [`${journalArn(environment, region)}:log-stream:entries`]),
       ...sendsMail(environment, region),
     ],
     sessions: true,

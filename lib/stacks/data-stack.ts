@@ -1,10 +1,11 @@
-/** The data of one region: its ring nodes, their volumes and their backups. */
+/** The data of one region: its ring nodes, their volumes, their backups and its journal. */
 
 import type { Construct } from 'constructs';
-import { primaryRegion } from '../../regions/derived.ts';
+import { isWitness, primaryRegion } from '../../regions/derived.ts';
 import { balancerAddress, subnetCidr } from '../../regions/network-plan.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { Ring } from '../cassandra/ring.ts';
+import { Journal } from '../events/journal.ts';
 import { type ImageSources, ringImage } from '../image/start-image.ts';
 import { internalName } from '../names.ts';
 import { addRecord } from '../network/records.ts';
@@ -32,6 +33,7 @@ export class DataStack extends RegionStack {
     super(scope, 'data', props, `The ring nodes of ${environment.name} in ${region.name}.`);
     if (logsStack === undefined) addRemoteRouters(this, { environment, network: networkStack.network });
     if (idpKeys !== undefined) new IdpKeyReplicas(this, 'IdpKeys', { environment, keys: idpKeys });
+    if (!isWitness(environment, region)) new Journal(this, 'Journal', { environment });
     this.ring = new Ring(this, 'Ring', {
       environment,
       region,

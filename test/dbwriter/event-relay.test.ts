@@ -4,8 +4,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { deliverToAssignments, deliverToTopic } from '../../app/dbwriter/events/deliveries.ts';
+import { startJournaling } from '../../app/dbwriter/events/journaling.ts';
 import { startEventRelay } from '../../app/dbwriter/events/relay.ts';
 import { createCassandraStore } from '../../app/storage/cassandra/store.ts';
+import type { JournalEntry } from '../../app/storage/journal/entries.ts';
 import type { Store } from '../../app/storage/open.ts';
 import { confirmationsOf, withFastClock } from '../storage/cassandra/ring-store.ts';
 import { simulatedRing } from '../storage/cassandra/simulated-ring.ts';
@@ -140,4 +142,23 @@ test('a topic gets each event as attached services know it, and what it did not 
   await stop();
   server.close().closeAllConnections();
   expect(messages[0]).toEqual({ event: 'delete', uid: accountOf(0).uid, iss: HOST, ts: BIRTH / 1000 });
+});
+
+test('the journal gets each deletion though it fails once and the topic always, and says only then that it is current', async () => {
+  const store = ringStore();
+  await deleteAll(store);
+  const parts = { store, now: Date.now, log: SILENT, everyMs: 10 };
+  const stopRelay = startEventRelay({ ...parts, deliver: () => Promise.reject(new Error('the topic is away')) });
+  const written: JournalEntry[] = [];
+  let calls = 0;
+  const append = async (entries: readonly JournalEntry[]) => {
+    calls += 1;
+    if (calls === 2) throw new Error('the journal is away');
+    written.push(...entries);
+  };
+  const stop = startJournaling({ append }, parts);
+  await until(() => written.length > ACCOUNTS);
+  await Promise.all([stop(), stopRelay()]);
+  expect(written.map(({ kind }) => kind)).toEqual([...Array(ACCOUNTS).fill('delete'), 'heartbeat']);
+  expect(written[0]).toEqual({ kind: 'delete', uid: accountOf(0).uid, at: BIRTH });
 });

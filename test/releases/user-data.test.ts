@@ -26,9 +26,9 @@ const PLANS = [webheadPlan, keysignerPlan, dbwriterPlan, tokenserverPlan].flatMa
 /** As `sysexits.h` has it: a service ends so before it opens any socket. */
 const EXIT_CONFIG = 78;
 
-function selectedFor({ role, settings, forOlderReleases = {} }: ClusterPlan, release: string) {
+function selectedFor({ role, settings, forOlderReleases = {}, onlyWhereKnown = [] }: ClusterPlan, release: string) {
   const { selected: files, refusals } = selectFiles(
-    { role, files: [{ name: role, settings, forOlderReleases }] },
+    { role, files: [{ name: role, settings, forOlderReleases, onlyWhereKnown }] },
     readsOf(release),
   );
   expect(refusals).toEqual([]);

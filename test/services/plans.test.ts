@@ -140,6 +140,8 @@ describe('what machines may do', () => {
       'ring-role/dbwriter',
     ]);
     expect(actionsOf('dbwriter')).toEqual([
+      'logs:CreateLogStream',
+      'logs:PutLogEvents',
       'secretsmanager:GetSecretValue',
       'ses:SendEmail',
       'ses:SendRawEmail',
@@ -166,7 +168,12 @@ describe('what machines may do', () => {
   });
 
   test('nobody sends mail where it ends in a sink', () =>
-    expect(actionsOf('dbwriter', LOADTEST)).toEqual(['secretsmanager:GetSecretValue', 'sns:Publish']));
+    expect(actionsOf('dbwriter', LOADTEST)).toEqual([
+      'logs:CreateLogStream',
+      'logs:PutLogEvents',
+      'secretsmanager:GetSecretValue',
+      'sns:Publish',
+    ]));
 
   test('nobody opens a session on a keysigner', () =>
     expect(

@@ -49,7 +49,9 @@ const READERS: Readonly<Record<string, Reader>> = {
   ec2: ec2Resources,
   logs: (call, { account }) => {
     const group = text(call, 'logGroupName');
-    return [{ resource: group && `arn:aws:logs:${call.region}:${account}:log-group:${group}:*` }];
+    const stream = text(call, 'logStreamName');
+    const below = stream === undefined ? '*' : `log-stream:${stream}`;
+    return [{ resource: group && `arn:aws:logs:${call.region}:${account}:log-group:${group}:${below}` }];
   },
   s3: (call) => [s3Right(call)],
   es: searchRight,

@@ -1,0 +1,52 @@
+/** A journal in a log group of CloudWatch: whoever may add to one can neither change nor delete what is in it. */
+
+import type { Lines } from './entries.ts';
+
+/** The one stream that the role of dbwriters may write. */
+const STREAM = 'entries';
+/** Less than the lease on the feed. */
+const WRITE_MS_MAX = 10_000;
+const PAGE_MS_MAX = 120_000;
+
+export function logGroupLines(arn: string): Lines {
+  const [, , , region = '', , , logGroupName] = arn.split(':');
+  const stream = { logGroupName, logStreamName: STREAM };
+  let connected: ReturnType<typeof connect> | undefined;
+  return {
+    append: async (lines) => {
+      connected ??= connect(region);
+      const { sdk, client } = await connected;
+      // Not the time of an event: CloudWatch drops what is older than two weeks.
+      const logEvents = lines.map((message) => ({ message, timestamp: Date.now() }));
+      const put = () => client.send(new sdk.PutLogEventsCommand({ ...stream, logEvents }), bounded());
+      const { rejectedLogEventsInfo: rejected = {} } = await put().catch(async (error: unknown) => {
+        if (!(error instanceof sdk.ResourceNotFoundException)) throw error;
+        await client.send(new sdk.CreateLogStreamCommand(stream), bounded());
+        return put();
+      });
+      if (Object.keys(rejected).length > 0) throw new Error(`${arn} refuses the time of this machine: set its clock`);
+    },
+    read: async function* (startTime) {
+      connected ??= connect(region);
+      const { sdk, client } = await connected;
+      let nextToken: string | undefined;
+      do {
+        const page = await client.send(
+          new sdk.FilterLogEventsCommand({ logGroupName, startTime, nextToken }),
+          bounded(PAGE_MS_MAX),
+        );
+        yield* (page.events ?? []).map(({ message = '' }) => message);
+        ({ nextToken } = page);
+      } while (nextToken !== undefined);
+    },
+  };
+}
+
+async function connect(region: string) {
+  const { default: sdk } = await import('@aws-sdk/client-cloudwatch-logs');
+  return { sdk, client: new sdk.CloudWatchLogsClient({ region }) };
+}
+
+function bounded(msMax = WRITE_MS_MAX) {
+  return { abortSignal: AbortSignal.timeout(msMax) };
+}
