@@ -71,6 +71,10 @@ program
   .description('Brings back the link, and every place that was lost.')
   .action(() => finish(tell({ command: 'heal' })));
 program
+  .command('backup')
+  .description('Takes snapshots of the ring volumes, as AWS Backup does each night in prod.')
+  .action(() => finish(tell({ command: 'backup' })));
+program
   .command('delay')
   .description('Says how long packets take from one region to the other.')
   .argument('<milliseconds>', 'one way', wholeMilliseconds)

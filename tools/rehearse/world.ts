@@ -80,6 +80,8 @@ export interface Machines {
   /** Shuts a machine down and leaves it so, or starts it again. */
   stop(name: string): Promise<void>;
   start(name: string): Promise<void>;
+  /** Takes a snapshot of the volume of each ring node that runs, as AWS Backup does each night in prod. */
+  backUp(): Promise<void>;
   close(): Promise<void>;
 }
 

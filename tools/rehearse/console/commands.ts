@@ -46,6 +46,8 @@ export function createCommands({ rehearsal, environment, images, stacksIn, progr
       case 'cut':
         state.isCut = true;
         return network.cut();
+      case 'backup':
+        return machines.backUp();
       case 'heal':
         for (const place of state.lost) {
           await network.bringBack(place);

@@ -7,7 +7,7 @@ export const SOCKET = 'console.sock';
 export const requestSchema = z.discriminatedUnion('command', [
   z.object({ command: z.enum(['status', 'flows']) }),
   z.object({ command: z.enum(['kill', 'stop', 'start']), machine: z.string() }),
-  z.object({ command: z.enum(['cut', 'heal']) }),
+  z.object({ command: z.enum(['cut', 'heal', 'backup']) }),
   z.object({ command: z.literal('delay'), milliseconds: z.number().int().min(0).max(10_000) }),
   z.object({ command: z.literal('lose'), place: z.string() }),
   z.object({ command: z.enum(['near', 'sign-up']), region: z.string() }),

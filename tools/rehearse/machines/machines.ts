@@ -8,6 +8,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Balancers, Machines, Network, World } from '../world.ts';
+import { backUp } from './back-up.ts';
 import { runInside } from './command.ts';
 import { createFleet } from './fleet.ts';
 import { named } from './named.ts';
@@ -91,6 +92,7 @@ export async function openMachines(world: World, options: MachinesOptions): Prom
       await until(() => !member.isDown && member.work === undefined, `${name} did not start`);
       member.isHeld = false;
     },
+    backUp: () => backUp(fleet, { moto: world.moto, volumes }),
     close: async () => {
       closing.abort();
       await looking;

@@ -1,18 +1,14 @@
-/** The volumes of EC2 as sparse files, which outlive machines and rehearsals, and as devices of the machines that have them. */
+/** The volumes of EC2 as devices of the machines that have them. */
 
-import { existsSync } from 'node:fs';
-import { type FileHandle, mkdir, open, rm, truncate } from 'node:fs/promises';
-import { join } from 'node:path';
-import { items, members, type Properties } from '../../../operator/assembly.ts';
+import { type FileHandle, open } from 'node:fs/promises';
 import type { World } from '../world.ts';
 import { command, runInside } from './command.ts';
+import { createVolumeFiles, type VolumeFiles } from './volume-files.ts';
 
-const VOLUME_TAG = 'picl-idp:volume';
-const BYTES_A_GIB = 2 ** 30;
 const LOOP_MAJOR = 7;
 const PLUG_SECONDS_MAX = 30;
 
-export interface Volumes {
+export interface Volumes extends Pick<VolumeFiles, 'snapshot'> {
   /**
    * Shows a volume to a running machine, as EC2 does: a device, and its link by serial number.
    * @returns false while another machine has it still.
@@ -37,25 +33,12 @@ interface Plugged {
   readonly handle: FileHandle;
 }
 
-/** @param folder keeps a file for each volume, by its tags: moto gives other ids after each start. */
-export function createVolumes({ registry }: Pick<World, 'registry'>, folder: string): Volumes {
+/** @param folder keeps their files. */
+export function createVolumes(world: Pick<World, 'moto'>, folder: string): Volumes {
   const plugged = new Map<string, Plugged>();
-  const idOfFile = new Map<string, string>();
-
-  async function fileOf(volumeId: string, region: string): Promise<string> {
-    const declared = registry.byPhysicalId(volumeId, region)?.declared;
-    if (declared === undefined) throw new RangeError(`no stack has the volume ${volumeId} of ${region}`);
-    const file = join(folder, `${region}-${keyOf(declared) ?? volumeId}.img`);
-    // A volume that was deleted and made anew is blank.
-    if (idOfFile.has(file) && idOfFile.get(file) !== volumeId) await rm(file, { force: true });
-    idOfFile.set(file, volumeId);
-    await mkdir(folder, { recursive: true });
-    if (!existsSync(file)) await (await open(file, 'w')).close();
-    await truncate(file, Number(declared['Size']) * BYTES_A_GIB);
-    return file;
-  }
-
+  const { fileOf, snapshot } = createVolumeFiles(world, folder);
   return {
+    snapshot,
     plug: async (volumeId, { name, leader, region }) => {
       if (plugged.has(volumeId)) return plugged.get(volumeId)?.machineName === name;
       const loop = (await command('losetup', '--find', '--show', await fileOf(volumeId, region))).trim();
@@ -88,14 +71,6 @@ export function createVolumes({ registry }: Pick<World, 'registry'>, folder: str
       }
     },
   };
-}
-
-/** The volume's name among those of its environment, as a file's name. */
-function keyOf(declared: Properties): string | undefined {
-  const tag = items(declared['Tags'])
-    .map(members)
-    .find((one) => one['Key'] === VOLUME_TAG);
-  return tag && String(tag['Value']).replaceAll('/', '-');
 }
 
 /** An EBS volume's serial number is its id without the hyphen. */

@@ -1,0 +1,61 @@
+/** The volumes and snapshots of EC2 as sparse files. Those of volumes outlive machines and rehearsals. */
+
+import { existsSync, rmSync } from 'node:fs';
+import { mkdir, open, rm, truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { VOLUME_TAG } from '../../../lib/names.ts';
+import type { World } from '../world.ts';
+import { command } from './command.ts';
+
+const BYTES_A_GIB = 2 ** 30;
+
+const describedSchema = z.object({
+  Volumes: z.tuple([
+    z.object({
+      Size: z.number(),
+      SnapshotId: z.string().default(''),
+      Tags: z.array(z.object({ Key: z.string(), Value: z.string() })).default([]),
+    }),
+  ]),
+});
+
+export interface VolumeFiles {
+  /** Makes it unless it is there, whether a stack has the volume or an operator made it. */
+  fileOf(volumeId: string, region: string): Promise<string>;
+  /** Keeps what a volume has now. Nothing may write to it meanwhile. */
+  snapshot(snapshotId: string, of: { readonly volumeId: string; readonly region: string }): Promise<void>;
+}
+
+/** @param folder keeps a file for each volume, by its tag: moto gives other ids after each start. */
+export function createVolumeFiles({ moto }: Pick<World, 'moto'>, folder: string): VolumeFiles {
+  const idOfFile = new Map<string, string>();
+  const snapshots = join(folder, 'snapshots');
+  rmSync(snapshots, { recursive: true, force: true });
+
+  const fileOf: VolumeFiles['fileOf'] = async (volumeId, region) => {
+    const described = await moto.call({
+      service: 'ec2',
+      region,
+      operation: 'DescribeVolumes',
+      parameters: { VolumeIds: [volumeId] },
+    });
+    const [{ Size, SnapshotId, Tags }] = describedSchema.parse(described).Volumes;
+    const name = Tags.find(({ Key }) => Key === VOLUME_TAG)?.Value.replaceAll('/', '-') ?? volumeId;
+    const file = join(folder, `${region}-${name}.img`);
+    // Another volume has taken the place of the one before.
+    if (idOfFile.has(file) && idOfFile.get(file) !== volumeId) await rm(file, { force: true });
+    idOfFile.set(file, volumeId);
+    await mkdir(snapshots, { recursive: true });
+    if (SnapshotId !== '' && !existsSync(file)) await command('cp', join(snapshots, SnapshotId), file);
+    await (await open(file, 'a')).close();
+    await truncate(file, Size * BYTES_A_GIB);
+    return file;
+  };
+  return {
+    fileOf,
+    snapshot: async (snapshotId, { volumeId, region }) => {
+      await command('cp', await fileOf(volumeId, region), join(snapshots, snapshotId));
+    },
+  };
+}
