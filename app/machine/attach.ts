@@ -4,6 +4,7 @@ import type { AttachConfig } from './config.ts';
 import { associateAddress, attachVolume, type Ec2Parts } from './ec2.ts';
 import { deviceOf, ensureFileSystem, ensureMounted } from './file-system.ts';
 import type { MachineIdentity } from './metadata.ts';
+import { writeOrigin } from './origin.ts';
 
 const POLL_EVERY_MS = 2000;
 
@@ -27,13 +28,15 @@ export async function attach(parts: AttachParts, config: AttachConfig): Promise<
   const pollOptions = { endsAt: now() + config.ATTACH_WAIT_MS_MAX, pollEveryMs, now };
 
   const asked = { tag: config.ATTACH_VOLUME_TAG, zone, instanceId };
-  const volumeId = await attachVolume({ ec2, log }, asked, pollOptions);
+  const { id: volumeId, snapshotId } = await attachVolume({ ec2, log }, asked, pollOptions);
   log.info({ volumeId }, 'volume attached');
   const device = await deviceOf(volumeId, devicesFolder, pollOptions);
   log.info({ volumeId, device }, 'device found');
   const made = await ensureFileSystem(device);
   log.info({ device, made }, 'file system there');
   const mountPoint = config.ATTACH_MOUNT_POINT;
+  // Before the mount: whoever finds the rows knows where they are from.
+  if (snapshotId !== undefined) await writeOrigin(mountPoint, { volumeId, snapshotId });
   const mounted = await ensureMounted(device, mountPoint);
   log.info({ device, mountPoint, mounted }, 'file system mounted');
   if (config.ATTACH_ADDRESS_ALLOCATION_TAG === undefined) return;

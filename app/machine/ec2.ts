@@ -57,16 +57,24 @@ interface AttachMethods<One extends Attachable> {
   readonly attach: (one: One, limits: CallLimits) => Promise<unknown>;
 }
 
+interface AttachableVolume extends Attachable {
+  /** Of the snapshot that it was made of. */
+  readonly snapshotId: string | undefined;
+}
+
 interface CallLimits {
   readonly abortSignal: AbortSignal;
 }
 
 /**
  * Attaches the machine's volume, once no other machine has it; a volume that is attached already stays as it is.
- * @returns the volume's id.
  * @throws AttachError VOLUME_NOT_FOUND, VOLUME_AMBIGUOUS, EC2_REFUSED, or VOLUME_NOT_ATTACHED with who holds it.
  */
-export async function attachVolume(parts: Ec2Parts, wanted: AttachTarget, pollOptions: PollOptions): Promise<string> {
+export async function attachVolume(
+  parts: Ec2Parts,
+  wanted: AttachTarget,
+  pollOptions: PollOptions,
+): Promise<AttachableVolume> {
   const { ec2 } = parts;
   const describe = async () => {
     const command = new DescribeVolumesCommand({ Filters: [tagFilter(wanted.tag)] });
@@ -75,12 +83,18 @@ export async function attachVolume(parts: Ec2Parts, wanted: AttachTarget, pollOp
   };
   const attach = ({ id }: Attachable, limits: CallLimits) =>
     ec2.send(new AttachVolumeCommand({ VolumeId: id, InstanceId: wanted.instanceId, Device: DEVICE_NAME }), limits);
-  return (await attachOwn(parts, { kind: VOLUME, describe, attach }, wanted, pollOptions)).id;
+  return attachOwn(parts, { kind: VOLUME, describe, attach }, wanted, pollOptions);
 }
 
-function attachableVolume({ VolumeId = '', AvailabilityZone, State, Attachments = [] }: Volume): Attachable {
+function attachableVolume({
+  VolumeId = '',
+  AvailabilityZone,
+  State,
+  Attachments = [],
+  SnapshotId,
+}: Volume): AttachableVolume {
   const attachments = Attachments.map((one) => ({ holder: one.InstanceId, state: one.State }));
-  return { id: VolumeId, zone: AvailabilityZone, state: State, attachments };
+  return { id: VolumeId, zone: AvailabilityZone, state: State, attachments, snapshotId: SnapshotId || undefined };
 }
 
 /**

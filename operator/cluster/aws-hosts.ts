@@ -41,11 +41,11 @@ export function openAwsHosts(environment: Environment): RingHosts {
       const { id } = await machineOf(environment, node);
       await endMachine(node.dataCentre, id);
     },
-    emptyVolume: async (node) => {
-      await makeNextVolume(environment, node);
+    newVolume: async (node, backup) => {
+      await makeNextVolume(environment, node, backup);
       // A machine that looks for its volume takes this one; one that has another must go.
-      const machine = await machineOf(environment, node).catch(() => undefined);
-      if (machine !== undefined) await endMachine(node.dataCentre, machine.id);
+      for (const { InstanceId: id = '', LifecycleState: state } of (await readGroup(environment, node)).Instances ?? [])
+        if (state?.startsWith('Terminat') !== true) await endMachine(node.dataCentre, id);
     },
     admit: async (node, mode) => {
       const { id: machineId } = await machineOf(environment, node);
@@ -75,7 +75,8 @@ export function openAwsHosts(environment: Environment): RingHosts {
 
 async function machineOf(environment: Environment, node: PlannedNode): Promise<RingMachine> {
   const { Instances: machines = [], LaunchTemplate: newest } = await readGroup(environment, node);
-  const [machine] = machines;
+  // One that ends comes first: until it is gone, its Cassandra may run.
+  const machine = machines.find(({ LifecycleState: state }) => state !== 'InService') ?? machines[0];
   if (machine?.InstanceId === undefined) throw new Error('it has no machine yet');
   const { InstanceId: id, LifecycleState: state, LaunchTemplate: own } = machine;
   if (state !== 'InService') throw new Error(`its machine ${id} is ${state}`);

@@ -4,19 +4,27 @@ import type { Tag, Volume } from '@aws-sdk/client-ec2';
 import { bounded, failed, using } from '../../app/operator/aws.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 import { ringNodeSize, zoneOf } from '../../lib/cassandra/ring-plan.ts';
-import { ringKeyAlias, VOLUME_TAG } from '../../lib/names.ts';
+import { BACKUP_TAG, backupTagValue, ringKeyAlias, VOLUME_TAG } from '../../lib/names.ts';
+import { servingRegions } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 
 /** On the volume of each ring node, beside the tag that its machine looks for. */
 const NODE_TAG = 'picl-idp:ring-node';
 /** On a volume that another one has replaced: what it was. */
 const FORMER_TAG = 'picl-idp:former-volume';
+/** Until the next machine has booted. */
+const WAITING_MS_MAX = 300_000;
 
 /**
- * Makes the node's next volume, unless a volume waits that no machine has taken yet. A volume of before loses its tag, and stays until somebody
+ * Makes the node's next volume, unless a run before has just made it. A volume of before is no longer found or backed up, and stays until somebody
  * deletes it.
+ * @param snapshotId what it is made of; undefined: it is empty.
  */
-export async function makeNextVolume(environment: Environment, node: PlannedNode): Promise<void> {
+export async function makeNextVolume(
+  environment: Environment,
+  node: PlannedNode,
+  snapshotId: string | undefined,
+): Promise<void> {
   const { dataCentre: region, name } = node;
   const { default: sdk } = await import('@aws-sdk/client-ec2');
   await using(new sdk.EC2Client({ region }), async (client) => {
@@ -26,10 +34,10 @@ export async function makeNextVolume(environment: Environment, node: PlannedNode
     });
     const ownTag = `${environment.name}/${name}`;
     const before = volumes.filter((volume) => tagOf(volume, VOLUME_TAG) === ownTag);
-    if (before.some(({ State: state }) => state === 'creating' || state === 'available')) return;
+    if (before.some((volume) => isWaiting(volume) && (volume.SnapshotId || undefined) === snapshotId)) return;
     for (const { VolumeId: id = '' } of before) {
       const former = new sdk.CreateTagsCommand({ Resources: [id], Tags: [{ Key: FORMER_TAG, Value: ownTag }] });
-      const unnamed = new sdk.DeleteTagsCommand({ Resources: [id], Tags: [{ Key: VOLUME_TAG }] });
+      const unnamed = new sdk.DeleteTagsCommand({ Resources: [id], Tags: [{ Key: VOLUME_TAG }, { Key: BACKUP_TAG }] });
       await client
         .send(former, bounded())
         .then(() => client.send(unnamed, bounded()))
@@ -40,12 +48,18 @@ export async function makeNextVolume(environment: Environment, node: PlannedNode
     const like = before[0] ?? volumes.find((volume) => tagOf(volume, VOLUME_TAG)?.startsWith(`${environment.name}/`));
     const create = new sdk.CreateVolumeCommand({
       ...planOf(environment, node),
+      SnapshotId: snapshotId,
       TagSpecifications: [{ ResourceType: 'volume', Tags: tagsOf(environment, { node, like }) }],
     });
     await client.send(create, bounded()).catch((cause: unknown) => {
       throw failed(`no new volume of ${name} can be made in ${region}`, cause);
     });
   });
+}
+
+/** An old volume may be without a machine, too. */
+function isWaiting({ State: state, CreateTime: madeAt }: Volume): boolean {
+  return state === 'creating' || (state === 'available' && Date.now() - Number(madeAt) < WAITING_MS_MAX);
 }
 
 /** Size, type, zone and key, as the template has them. */
@@ -62,12 +76,18 @@ function planOf(environment: Environment, { name, dataCentre }: PlannedNode) {
   } as const;
 }
 
-/** @param like a volume of the region whose other tags it gets: backups go by one. */
+/** @param like a volume of the region whose other tags it gets. */
 function tagsOf(
   environment: Environment,
-  { node: { name }, like }: { readonly node: PlannedNode; readonly like: Volume | undefined },
+  { node: { name, dataCentre }, like }: { readonly node: PlannedNode; readonly like: Volume | undefined },
 ): Tag[] {
-  const own = { Name: `${environment.name} ${name}`, [VOLUME_TAG]: `${environment.name}/${name}`, [NODE_TAG]: name };
+  const isBackedUp = environment.keepsData && servingRegions(environment).some((region) => region.name === dataCentre);
+  const own = {
+    ...(isBackedUp ? { [BACKUP_TAG]: backupTagValue(environment) } : {}),
+    Name: `${environment.name} ${name}`,
+    [VOLUME_TAG]: `${environment.name}/${name}`,
+    [NODE_TAG]: name,
+  };
   const others = (like?.Tags ?? []).filter(
     ({ Key: key = '' }) => !(key in own) && key !== FORMER_TAG && !key.startsWith('aws:'),
   );

@@ -21,7 +21,7 @@ export function clusterCommand(): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
-      '\nRun it again whenever it was stopped: each step asks the ring whether it is done. docs/ring-operation.md says how to reach the ring.',
+      '\nRun it again whenever it was stopped: each step asks the ring whether it is done. docs/ring-operation.md says how to reach the ring.\nA node that lost its volume is not raised empty: picl-idp ring replace gives it its rows.',
     )
     .action(async (environment: string | undefined, options: InitOptions) => {
       const { initializeAndPrint } = await import('./init.ts');

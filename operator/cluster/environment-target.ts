@@ -4,8 +4,9 @@ import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import { type RingLogin, type RingRole, ringLoginOf, ringLoginSchema } from '../../app/operator/cluster/logins.ts';
 import type { Endpoint } from '../../app/operator/options.ts';
 import { ringPlan } from '../../lib/cassandra/ring-plan.ts';
-import { internalName } from '../../lib/names.ts';
+import { accountsUrl, internalName, journalArn } from '../../lib/names.ts';
 import { CQL_PORT } from '../../lib/ports.ts';
+import { servingRegions } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../account.ts';
 import { declaredSecrets } from '../keys/declared-secrets.ts';
@@ -49,6 +50,8 @@ export function ringTargetOf(
     login: (role) => readLogin(environment, { role, awayFrom }),
     openHosts: () => openAwsHosts(environment),
     readBackups: () => readBackups(environment, plan),
+    journals: new Map(servingRegions(environment).map((region) => [region.name, journalArn(environment, region)])),
+    accountsHost: new URL(accountsUrl(environment)).host,
   };
 }
 

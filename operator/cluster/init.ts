@@ -7,6 +7,7 @@ import { openRingSession } from '../../app/operator/cluster/ring-session.ts';
 import { otherRoleRemedy } from '../../app/operator/cluster/steps/roles.ts';
 import type { Endpoint, Output } from '../../app/operator/options.ts';
 import { MIGRATIONS, titleOf } from '../../app/storage/cassandra/migrations/list.ts';
+import { refuseHalfRestored } from '../ring/restore/volumes.ts';
 import { runner, systemClock } from '../this-process.ts';
 import { loginsOf, openTarget } from './target.ts';
 
@@ -27,12 +28,14 @@ export async function initializeAndPrint(
   const hosts = target.openHosts();
   let otherRoles: readonly string[];
   try {
+    const beforeRights = () => refuseHalfRestored(hosts, target.plan.nodes);
     otherRoles = await initializeRing({
       plan: target.plan,
       contact: target.contact,
       logins: await loginsOf(target),
       hosts,
       atOnce,
+      beforeRights,
       runner: runner(),
       open: openRingSession,
       clock: systemClock,

@@ -7,6 +7,7 @@ import type { Endpoint, Output } from '../../app/operator/options.ts';
 import { migrateRing, pendingSteps } from '../../app/storage/cassandra/migrate.ts';
 import { runner, systemClock } from '../this-process.ts';
 import { silentNodes } from './alive.ts';
+import { refuseMixedMajors } from './one-major.ts';
 import { requireOneSchema } from './one-schema.ts';
 import { openTarget, type RingTarget } from './target.ts';
 
@@ -52,6 +53,12 @@ async function migrate(
         `${names.join(', ')} gives no sign of life: the schema is changed only while all ring nodes are up; raise it first`,
       );
     }
+    const versions = await Promise.all(
+      ['local', 'peers_v2'].map((table) => session.read(`SELECT release_version FROM system.${table}`)),
+    );
+    refuseMixedMajors(
+      versions.flat().flatMap(({ release_version: version }) => (typeof version === 'string' ? version : [])),
+    );
     await requireOneSchema(session, { target, clock: systemClock });
     return await migrateRing(session, {
       nodes: plan.nodes.map(({ address }) => address),

@@ -1,6 +1,6 @@
 /** A ring that a file describes: its nodes, where its secrets lie, and who starts them. */
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
@@ -12,7 +12,7 @@ import type { RingHosts } from '../../app/operator/cluster/ring-hosts.ts';
 import type { RingPlan } from '../../app/operator/cluster/ring-plan.ts';
 import type { Endpoint } from '../../app/operator/options.ts';
 import { readJsonSecret, readPreviousJsonSecret } from '../../app/platform/secrets.ts';
-import type { RingTarget } from './target.ts';
+import type { Backups, RingTarget } from './target.ts';
 
 const node = z.object({
   name: z.string().min(1),
@@ -29,6 +29,8 @@ const region = z.object({
   holds: z.enum(['everything', 'claims']),
   replicationFactor: z.int().min(1),
   nodes: z.array(node).min(1),
+  /** As its dbwriters have it in DBWRITER_JOURNAL. */
+  journal: z.string().optional(),
 });
 const ringFile = z.object({
   clusterName: z.string().min(1),
@@ -38,6 +40,10 @@ const ringFile = z.object({
   secretsFolder: z.string().startsWith('/'),
   /** Each node has a folder of its name in it, with `data` and `conf`. */
   nodesFolder: z.string().startsWith('/').optional(),
+  /** Has a folder for each node that is backed up, and in that a copy of its `data` for each backup, named by its time in ms. */
+  backupsFolder: z.string().startsWith('/').optional(),
+  /** Of the public URL of the accounts. */
+  accountsHost: z.string().default('localhost'),
   regions: z.array(region).min(1),
   /** One more region, which may come and go. */
   witness: region.optional(),
@@ -72,7 +78,11 @@ export function ringFileTarget(
       );
     },
     openHosts: () => supervisedHosts(described),
-    readBackups: async () => new Map(),
+    readBackups: async () => backupsIn(described),
+    journals: new Map(
+      described.regions.flatMap(({ name, journal }) => (journal === undefined ? [] : [[name, journal]])),
+    ),
+    accountsHost: described.accountsHost,
   };
 }
 
@@ -89,6 +99,12 @@ export function readRingFile(file: string): RingFile {
   if (parsed.success) return parsed.data;
   const faults = parsed.error.issues.map(({ path: at, message }) => `${at.join('.') || 'the whole'}: ${message}`);
   throw new ClusterRefused(`ring file ${path} does not describe a ring: ${faults.join('; ')}`);
+}
+
+function backupsIn({ backupsFolder: folder }: RingFile): Backups {
+  if (folder === undefined || !existsSync(folder)) return new Map();
+  const backupsOf = (name: string) => readdirSync(join(folder, name)).map((id) => ({ id, at: Number(id) }));
+  return new Map(readdirSync(folder).map((name) => [name, backupsOf(name)]));
 }
 
 function planOf({ clusterName, regions }: RingFile): RingPlan {
@@ -119,8 +135,8 @@ function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): RingHo
       await act(name, 'stop');
       await act(name, 'start');
     },
-    emptyVolume: async ({ name }) => {
-      await act(name, 'erase');
+    newVolume: async ({ name }, backup) => {
+      await act(name, backup === undefined ? 'erase' : `restore/${backup}`);
     },
     admit: async ({ name }, mode) => {
       const text = await act(name, mode === undefined ? 'admit' : `admit/${mode}`);

@@ -7,7 +7,15 @@ import type { RingHosts } from '../../app/operator/cluster/ring-hosts.ts';
 import type { RingPlan } from '../../app/operator/cluster/ring-plan.ts';
 import type { RingContact } from '../../app/operator/cluster/ring-session.ts';
 import type { Endpoint } from '../../app/operator/options.ts';
-import type { Backups } from './aws-backups.ts';
+
+export interface Backup {
+  readonly id: string;
+  /** The moment whose rows it has, in ms. */
+  readonly at: number;
+}
+
+/** By the names of the nodes that have backups, or should have. */
+export type Backups = ReadonlyMap<string, readonly Backup[]>;
 
 export interface RingTarget {
   /** How a command names it: `prod`, or `--ring FILE`. */
@@ -19,8 +27,11 @@ export interface RingTarget {
   readonly otherContacts: readonly RingContact[];
   login(role: RingRole): Promise<RingLogin>;
   openHosts(): RingHosts;
-  /** Nothing of nodes that are not backed up. */
   readBackups(): Promise<Backups>;
+  /** Where the dbwriters of each region keep its journal, as `openJournal` takes it. */
+  readonly journals: ReadonlyMap<string, string>;
+  /** The host in the addresses by which token servers know accounts. */
+  readonly accountsHost: string;
 }
 
 /** The command that makes a ring what it is planned to be. */

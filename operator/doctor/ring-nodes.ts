@@ -18,7 +18,7 @@ export async function findNodes(session: RingSession, target: RingTarget): Promi
 }
 
 /**
- * Reports silent nodes, and which need a repair: others keep missed writes for some hours only, and forget how long a node was away once it is back.
+ * Reports silent nodes, and which need a repair: others keep missed writes for some hours only. Once a node is back, `ring status` says what it missed.
  */
 export async function silentFinding(
   silent: readonly PlannedNode[],

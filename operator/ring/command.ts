@@ -1,25 +1,24 @@
 /** `picl-idp ring`: a ring that stands, for the years after `cluster init`. */
 
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { jsonOption } from '../../app/operator/options.ts';
 import { contactOption, ringOption } from '../options.ts';
-import type { AddOptions } from './add/command.ts';
 import type { CqlOptions } from './cql/command.ts';
 import type { RepairOptions } from './repair/command.ts';
-import type { ReplaceOptions } from './replace/command.ts';
-import type { RollOptions } from './roll/command.ts';
 import type { StatusOptions } from './status/command.ts';
-import type { NodeWorkOptions } from './work-on-node.ts';
+import type { CommandParts } from './work-on-ring.ts';
 
 export function ringCommand(): Command {
   return new Command('ring')
-    .description('Looks after a ring that stands: what its nodes need, and restarts without an outage.')
+    .description('Looks after a ring that stands: restarts, repairs, replaces, grows, restores and upgrades it.')
     .addCommand(statusCommand())
     .addCommand(rollCommand())
     .addCommand(repairCommand())
     .addCommand(replaceCommand())
     .addCommand(addCommand())
     .addCommand(removeCommand())
+    .addCommand(restoreCommand())
+    .addCommand(upgradeCommand())
     .addCommand(cqlCommand());
 }
 
@@ -36,28 +35,11 @@ function statusCommand(): Command {
 }
 
 function rollCommand(): Command {
-  return new Command('roll')
+  return workCommand('roll', async () => (await import('./roll/command.ts')).rollAndPrint)
     .description('Restarts the ring nodes that wait for it, one after the other, while clients go on.')
-    .argument('[environment]', 'for example prod')
-    .addOption(ringOption())
-    .addOption(contactOption())
     .option('--node <name>', 'only this one, whether it waits for a restart or not')
     .option('--all', 'also nodes that wait for nothing', false)
-    .option('--started-before <time>', 'also nodes that wait for nothing, if they started before this time', readTime)
-    .option('--yes', 'do not ask', false)
-    .option('--dry-run', 'only print which nodes, and why', false)
-    .addOption(jsonOption())
-    .addHelpText(
-      'after',
-      '\nStop it at any moment and run it again, also from another machine: it goes on from there. Of two at once, one waits.',
-    )
-    .action(async (environment: string | undefined, options: RollOptions) => {
-      const [{ rollAndPrint }, { askOnTerminal }] = await Promise.all([
-        import('./roll/command.ts'),
-        import('../this-process.ts'),
-      ]);
-      await rollAndPrint(environment, options, { output: console, ask: askOnTerminal });
-    });
+    .option('--started-before <time>', 'also nodes that wait for nothing, if they started before this time', readTime);
 }
 
 function repairCommand(): Command {
@@ -84,65 +66,56 @@ function repairCommand(): Command {
 }
 
 function replaceCommand(): Command {
-  return new Command('replace')
+  return workCommand('replace', async () => (await import('./replace/command.ts')).replaceAndPrint)
     .description('Gives a ring node whose volume is lost or unreadable all its rows again, from the other nodes.')
-    .argument('[environment]', 'for example prod')
     .requiredOption('--node <name>', 'for example ring-2')
+    .option('--new-volume', 'gives it an empty volume first, in place of one that is lost or unreadable', false);
+}
+
+function addCommand(): Command {
+  return workCommand('add', async () => (await import('./add/command.ts')).addAndPrint)
+    .description('Brings planned nodes into a ring that has accounts: nodes of a region, a witness, or a whole region.')
+    .addHelpText('after', 'Plan the nodes in regions/ and deploy them first.');
+}
+
+function removeCommand(): Command {
+  return workCommand('remove', async () => (await import('./remove/command.ts')).removeAndPrint)
+    .description('Has nodes leave the ring for good: one of several in its rack, a witness, or a region that is lost.')
+    .option('--node <name>', 'alive or dead, for example ring-7')
+    .addOption(new Option('--region <name>', 'one that is fenced, and whose volumes are lost').conflicts('node'));
+}
+
+function restoreCommand(): Command {
+  return workCommand('restore', async () => (await import('./restore/command.ts')).restoreAndPrint)
+    .description('Puts one node or the whole ring back to a backup. Without --node and --all it lists the backups.')
+    .option('--backup <time>', 'as it is listed, or its day: 2026-12-24')
+    .option('--node <name>', 'this one, in a ring that goes on: nothing is lost')
+    .addOption(new Option('--all', 'the whole ring: what was written since is lost').default(false).conflicts('node'))
+    .option('--though-unrecorded', 'with --all: also when the journal lacks some of what was ended since', false);
+}
+
+function upgradeCommand(): Command {
+  return workCommand('upgrade', async () => (await import('./upgrade/command.ts')).upgradeAndPrint).description(
+    'Brings the ring to a new major version of Cassandra, once its images are deployed.',
+  );
+}
+
+/** A command that says what it will do, and asks. @param load is called when it runs, so that `--help` stays fast. */
+function workCommand<Options>(
+  name: string,
+  load: () => Promise<(environment: string | undefined, options: Options, parts: CommandParts) => Promise<void>>,
+): Command {
+  return new Command(name)
+    .argument('[environment]', 'for example prod')
     .addOption(ringOption())
     .addOption(contactOption())
-    .option('--new-volume', 'gives it an empty volume first, in place of one that is lost or unreadable', false)
     .option('--yes', 'do not ask', false)
     .option('--dry-run', 'only print what would happen', false)
     .addOption(jsonOption())
     .addHelpText('after', '\nStop it at any moment and run it again, also from another machine: it goes on from there.')
-    .action(async (environment: string | undefined, options: ReplaceOptions) => {
-      const [{ replaceAndPrint }, { askOnTerminal }] = await Promise.all([
-        import('./replace/command.ts'),
-        import('../this-process.ts'),
-      ]);
-      await replaceAndPrint(environment, options, { output: console, ask: askOnTerminal });
-    });
-}
-
-function addCommand(): Command {
-  return new Command('add')
-    .description('Brings planned nodes into a ring that has accounts: nodes of a region, a witness, or a whole region.')
-    .argument('[environment]', 'for example prod')
-    .addOption(ringOption())
-    .addOption(contactOption())
-    .option('--yes', 'do not ask', false)
-    .option('--dry-run', 'only print which nodes', false)
-    .addOption(jsonOption())
-    .addHelpText(
-      'after',
-      '\nPlan the nodes in regions/ and deploy them first. Stop it at any moment and run it again to go on.',
-    )
-    .action(async (environment: string | undefined, options: AddOptions) => {
-      const [{ addAndPrint }, { askOnTerminal }] = await Promise.all([
-        import('./add/command.ts'),
-        import('../this-process.ts'),
-      ]);
-      await addAndPrint(environment, options, { output: console, ask: askOnTerminal });
-    });
-}
-
-function removeCommand(): Command {
-  return new Command('remove')
-    .description('Has a node leave the ring for good, alive or dead: one of several in its rack, or a witness.')
-    .argument('[environment]', 'for example prod')
-    .requiredOption('--node <name>', 'for example ring-7')
-    .addOption(ringOption())
-    .addOption(contactOption())
-    .option('--yes', 'do not ask', false)
-    .option('--dry-run', 'only print what would happen', false)
-    .addOption(jsonOption())
-    .addHelpText('after', '\nAfterwards take it out of regions/, and deploy.')
-    .action(async (environment: string | undefined, options: NodeWorkOptions) => {
-      const [{ removeAndPrint }, { askOnTerminal }] = await Promise.all([
-        import('./remove/command.ts'),
-        import('../this-process.ts'),
-      ]);
-      await removeAndPrint(environment, options, { output: console, ask: askOnTerminal });
+    .action(async (environment: string | undefined, options: Options) => {
+      const [work, { askOnTerminal }] = await Promise.all([load(), import('../this-process.ts')]);
+      await work(environment, options, { output: console, ask: askOnTerminal });
     });
 }
 

@@ -1,5 +1,6 @@
 /** Works on the ring while nobody else does, and tells whoever goes on after a stop what was left half done. */
 
+import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 import { withTimeout } from '../../app/platform/bounded-calls.ts';
 import type { RingTarget } from '../cluster/target.ts';
 import { runner, systemClock } from '../this-process.ts';
@@ -12,6 +13,8 @@ const NO_TURNS =
   'its nodes disagree about the schema, so that it cannot record who works on it: see that nobody else does';
 
 interface InTurnParts {
+  /** Nodes that may be down, or no members yet. */
+  readonly away: readonly PlannedNode[];
   /** Told of whoever works on the ring now. */
   readonly onWaiting: (reason: string) => void;
   /** Told when the ring cannot record turns. */
@@ -24,13 +27,14 @@ interface InTurnParts {
  */
 export async function inTurn<Result>(
   target: RingTarget,
-  { onWaiting, onWarning }: InTurnParts,
+  { away, onWaiting, onWarning }: InTurnParts,
   work: (turn: Turn | undefined) => Promise<Result>,
 ): Promise<Result> {
   const operator = await target.login('operator');
   const turn = await takeTurn({
     open: () => openAny(target, operator),
     nodes: target.plan.nodes.map(({ address }) => address),
+    away: away.map(({ address }) => address),
     runner: runner(),
     clock: systemClock,
     onWaiting,

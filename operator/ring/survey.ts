@@ -1,6 +1,7 @@
 /** Looks at every node of a ring at once: at its machine, and at what the node says of itself. */
 
 import type { NodeOverview } from '../../app/cassandra-node/commands/overview.ts';
+import type { NodeStatus } from '../../app/cassandra-node/health/status.ts';
 import { CommandUnknown, type RingHosts, type RingMachine } from '../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 import { explain } from '../../app/operator/explain.ts';
@@ -22,6 +23,23 @@ export async function surveyRing(
 ): Promise<readonly NodeReport[]> {
   const seen = await Promise.all(nodes.map((node) => look(hosts, node)));
   return seen.map((one) => ({ ...one, fault: faultOf(one, seen) }));
+}
+
+/** Who of some nodes is not well, and why; undefined when all are. */
+export async function faultsOf(
+  hosts: Pick<RingHosts, 'ask' | 'machine'>,
+  nodes: readonly PlannedNode[],
+): Promise<string | undefined> {
+  const unwell = (await surveyRing(hosts, nodes)).filter(({ fault }) => fault !== undefined);
+  return unwell.map(({ node, fault }) => `${node.name}: ${fault}`).join('; ') || undefined;
+}
+
+/** The status of a node that may just be starting. @throws Error that says why it has none yet. */
+export function statusAtStart(hosts: Pick<RingHosts, 'ask'>, node: PlannedNode): Promise<NodeStatus> {
+  return hosts.ask(node, 'status').catch((error: unknown) => {
+    // What it says before it knows what it is asked for is long, and means nothing else.
+    throw /InstanceNotFound/.test(explain(error)) ? new Error('Cassandra starts') : error;
+  });
 }
 
 type Seen = Omit<NodeReport, 'fault'> & { readonly silence: string | undefined };

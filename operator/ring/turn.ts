@@ -23,6 +23,8 @@ export interface TurnParts {
   readonly open: () => Promise<RingSession>;
   /** Addresses of all ring nodes. */
   readonly nodes: readonly string[];
+  /** Addresses of those that may be down. @default - none */
+  readonly away?: readonly string[];
   /** The name of this process, for others who wait. */
   readonly runner: string;
   readonly clock: Clock;
@@ -136,6 +138,8 @@ function createAttempt({ clock, runner, onWaiting }: TurnParts, silentMsMax: num
 
 function holdTurn({ row: taken, left }: Taken, { open, clock }: TurnParts): Turn {
   let row = taken;
+  // What another command left half done outlasts work that records nothing, such as a repair.
+  let hasBegun = false;
   let last: Promise<void> = Promise.resolve();
   const change = (next: Pick<TurnRow, 'work' | 'at'>) =>
     withSession({ open }, async (session) => {
@@ -157,10 +161,13 @@ function holdTurn({ row: taken, left }: Taken, { open, clock }: TurnParts): Turn
   }, SIGN_EVERY_MS).unref();
   return {
     left,
-    begin: (work) => inOrder(() => untilAnswered(() => change({ work, at: clock.now() }), clock)),
+    begin: (work) => {
+      hasBegun = true;
+      return inOrder(() => untilAnswered(() => change({ work, at: clock.now() }), clock));
+    },
     end: (isDone) => {
       clearInterval(timer);
-      return inOrder(() => change({ work: isDone ? '' : row.work, at: 0 }));
+      return inOrder(() => change({ work: isDone && hasBegun ? '' : row.work, at: 0 }));
     },
   };
 }
@@ -194,15 +201,15 @@ async function untilAnswered(deed: () => Promise<void>, clock: Clock): Promise<v
 }
 
 /** Makes the table unless it is there. @returns false when the ring cannot make it now. */
-async function hasTable(session: RingSession, { nodes, clock }: TurnParts): Promise<boolean> {
+async function hasTable(session: RingSession, { nodes, away = [], clock }: TurnParts): Promise<boolean> {
   const found = await session.read(
     "SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'picl_claims' AND table_name = 'operator_turns'",
   );
   if (found.length > 0) return true;
   try {
-    await awaitAgreement(session, { nodes, ...clock, waitMsMax: AGREEMENT_MS_MAX });
+    await awaitAgreement(session, { nodes, away, ...clock, waitMsMax: AGREEMENT_MS_MAX });
     await session.change(TABLE);
-    await awaitAgreement(session, { nodes, ...clock });
+    await awaitAgreement(session, { nodes, away, ...clock });
     return true;
   } catch (error) {
     if (error instanceof SchemaDisagreement) return false;

@@ -35,7 +35,12 @@ let oldMachines: readonly string[];
 let pending: string | undefined;
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'picl-idp-authorities-'));
-  await makeRingSecrets({ secretsFolder: folder, regions: [{ nodes: NODES }], witness: { nodes: [] } } as never);
+  await makeRingSecrets({
+    secretsFolder: folder,
+    regions: [{ nodes: NODES }],
+    witness: { nodes: [] },
+    spares: [],
+  } as never);
   [store, secrets, taken, written] = [openFileStore(folder), secretsOfRing(NODES), new Map(), []];
   [oldMachines, pending] = [[], undefined];
   await takeUp('ring-1', 'ring-2');

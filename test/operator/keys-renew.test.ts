@@ -30,7 +30,12 @@ let store: SecretStore;
 let secrets: readonly DeclaredSecret[];
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'picl-idp-keys-'));
-  await makeRingSecrets({ secretsFolder: folder, regions: [{ nodes: NODES }], witness: { nodes: [] } } as never);
+  await makeRingSecrets({
+    secretsFolder: folder,
+    regions: [{ nodes: NODES }],
+    witness: { nodes: [] },
+    spares: [],
+  } as never);
   store = openFileStore(folder);
   secrets = secretsOfRing(NODES);
 });

@@ -51,6 +51,8 @@ async function findOnly({
     contact: { host: HOST, port: port ?? (server.address() as AddressInfo).port, certificateName },
     otherContacts: [],
     login: async (role) => ({ username: role, password: 'any', authorityPem }),
+    journals: new Map(),
+    accountsHost: 'accounts.example',
     readBackups: async () => new Map(),
     openHosts: () => {
       throw new RangeError('nobody who cannot log in asks machines');

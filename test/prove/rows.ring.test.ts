@@ -17,7 +17,10 @@ const ROW_MS_MAX = 600_000;
 const RACES = ['claims.race', 'assignments.race', 'writes.acknowledged'];
 /** Its figure is how fast regions learn from each other, which a busy machine decides; here only what it found counts. */
 const MEASURED = 'replication.lag';
-const PHASES = Map.groupBy(ROWS, ({ name }) => (RACES.includes(name) ? RACES.join(', ') : name));
+const PHASES = Map.groupBy(
+  ROWS.filter(({ isLong }) => !isLong),
+  ({ name }) => (RACES.includes(name) ? RACES.join(', ') : name),
+);
 
 describeRing('on a real ring', () => {
   let ring: Ring | undefined;

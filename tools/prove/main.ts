@@ -4,6 +4,7 @@ import { randomInt } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { Command, InvalidArgumentError } from 'commander';
 import { explain } from '../../app/operator/explain.ts';
+import { COMMAND_MARK } from './environment/commands.ts';
 import { openEnvironment } from './environment/environment.ts';
 import { startRing, useRing } from './ring/use-ring.ts';
 import { ROWS } from './rows/all.ts';
@@ -31,6 +32,8 @@ const { json, only, scale, seed } = new Command('npm run prove --')
 
 const progress = (text: string) => {
   if (process.stderr.isTTY) process.stderr.write(`\r\u001b[K${text}`);
+  // A file gets what operators' commands say, and no count that changes each moment.
+  else if (text.includes(COMMAND_MARK)) process.stderr.write(`${text}\n`);
 };
 progress('the ring starts');
 const starting = process.env['PICL_IDP_RING'] === undefined ? startRing() : useRing();

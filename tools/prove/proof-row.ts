@@ -37,6 +37,8 @@ export interface ProofRow {
   readonly name: string;
   /** What value / limit may be at most. */
   readonly bar: number;
+  /** Takes many minutes at any scale, so that tests leave it to `npm run prove`. @default false */
+  readonly isLong?: boolean;
   run(context: ProofContext): Promise<ProofResult>;
 }
 
@@ -48,4 +50,9 @@ export function scaled(full: number, scale: number, { atLeast }: { atLeast: numb
 /** A finding that holds when the count is 0. */
 export function none(what: string, count: number): Finding {
   return { what, found: String(count), holds: count === 0 };
+}
+
+/** The figure of a row that has none but its findings. */
+export function brokenOf(findings: readonly Finding[]): Omit<ProofResult, 'tried' | 'details'> {
+  return { findings, value: findings.filter(({ holds }) => !holds).length, unit: 'broken', limit: findings.length };
 }

@@ -1,6 +1,7 @@
 /** Runs rows of the proof, one after the other on one ring, and formats their results. */
 
 import { randomBytes } from 'node:crypto';
+import { crc32 } from 'node:zlib';
 import type { ProofEnvironment } from './environment/environment.ts';
 import type { ProofResult, ProofRow } from './proof-row.ts';
 
@@ -28,7 +29,8 @@ export async function proveRow(row: ProofRow, { environment, seed, scale, progre
   try {
     const runName = `${name.replace('.', '-')}-${randomBytes(4).toString('hex')}`;
     const report = (text: string) => progress(`${name}: ${text}`);
-    const result = await run({ environment, seed, runName, scale, progress: report });
+    // Rows share a ring: with one seed they would draw the same ids.
+    const result = await run({ environment, seed: crc32(`${name} ${seed}`) >>> 1, runName, scale, progress: report });
     const ratio = result.value / result.limit;
     const pass = ratio <= bar && result.findings.every(({ holds }) => holds);
     return { name, ...result, ratio, bar, pass, seed, seconds: Math.round((performance.now() - startedAt) / 1000) };

@@ -158,7 +158,7 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
     renew: async () => {
       throw new Error('the node of a box is restarted with the box');
     },
-    emptyVolume: async () => {
+    newVolume: async () => {
       throw new Error('the rows of a box are nowhere else');
     },
     // A box keeps its node's rows itself, and its ring has no other.

@@ -40,3 +40,9 @@ export function nodeCommand<Parameters, Answer>(
 ): NodeCommand<Parameters, Answer> {
   return command;
 }
+
+/** @throws Error for a node whose folders the caller does not know. */
+export function foldersOf({ folders }: RunningNode): NonNullable<RunningNode['folders']> {
+  if (folders === undefined) throw new Error('nobody said where its folders are');
+  return folders;
+}

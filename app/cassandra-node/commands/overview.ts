@@ -11,7 +11,7 @@ import { nodeStatus, readStatus } from '../health/status.ts';
 import { hintBytes, readUsage } from '../health/volume.ts';
 import { type ManagementClient, reads } from '../management/client.ts';
 import { readRepairFigures, repairFigures } from '../repair/records.ts';
-import { type NodeParts, nodeCommand } from './node-command.ts';
+import { foldersOf, type NodeParts, nodeCommand } from './node-command.ts';
 
 /** Settings that are listed at most. */
 const SETTINGS_MAX = 20;
@@ -53,7 +53,8 @@ const hints = reads('org.apache.cassandra.hints:type=HintsService', {
   PendingHints: z.array(z.object({ host_id: z.string(), total_files: z.coerce.number() })),
 });
 
-async function readOverview({ management, name, folders, config }: NodeParts): Promise<NodeOverview> {
+async function readOverview(parts: NodeParts): Promise<NodeOverview> {
+  const { management, name, config } = parts;
   const unknown: Record<string, string> = {};
   const known = async <Value>(member: keyof NodeOverview, look: () => Promise<Value>): Promise<Value | null> => {
     const found = await find(look);
@@ -61,10 +62,7 @@ async function readOverview({ management, name, folders, config }: NodeParts): P
     unknown[member] = reason(found.error);
     return null;
   };
-  const below = (what: 'data' | 'configuration') => {
-    if (folders === undefined) throw new Error('nobody said where its folders are');
-    return folders[what];
-  };
+  const below = (what: 'data' | 'configuration') => foldersOf(parts)[what];
   const [
     status,
     startedAt,

@@ -6,8 +6,9 @@ import { nodeStatus, readStatus } from '../health/status.ts';
 import { createManagementClient } from '../management/client.ts';
 import { MEMBERSHIP_COMMANDS } from '../membership/commands.ts';
 import { REPAIR_COMMANDS } from '../repair/commands.ts';
-import { type NodeCommand, nodeCommand, type RunningNode } from './node-command.ts';
+import { foldersOf, type NodeCommand, nodeCommand, type RunningNode } from './node-command.ts';
 import { overview } from './overview.ts';
+import { RESTORE_COMMANDS } from './restore.ts';
 
 const NO_PARAMETERS = z.strictObject({});
 
@@ -24,13 +25,11 @@ export const NODE_COMMANDS = {
     description: 'Prints, as JSON, when the certificates that Cassandra uses end, and which authorities it trusts.',
     parameters: NO_PARAMETERS,
     answer: usedCertificates,
-    run: async ({ folders }) => {
-      if (folders === undefined) throw new Error('nobody said where its folders are');
-      return readUsedCertificates(folders.configuration);
-    },
+    run: async (node) => readUsedCertificates(foldersOf(node).configuration),
   }),
   ...REPAIR_COMMANDS,
   ...MEMBERSHIP_COMMANDS,
+  ...RESTORE_COMMANDS,
 };
 
 export type NodeCommandName = keyof typeof NODE_COMMANDS;

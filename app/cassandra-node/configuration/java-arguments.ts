@@ -2,6 +2,7 @@
 
 import { pathToFileURL } from 'node:url';
 import type { RingNodeDescription, RingNodeSizing } from './description.ts';
+import type { JoinMode } from './joining.ts';
 import { MANAGEMENT_ACCESS_FILE } from './management-access.ts';
 
 /** Agents, which Java loads by their files. */
@@ -77,8 +78,7 @@ export function javaArguments(description: RingNodeDescription): string {
     // JMX on the loopback address alone, for nodetool.
     `-Dcassandra.jmx.local.port=${ports.jmx}`,
     ...(sizing.quickStart ? QUICK_START : []),
-    // Cassandra heeds it until the node is a member.
-    ...(joins === 'replace' ? [`-Dcassandra.replace_address_first_boot=${address}`] : []),
+    ...joinArguments(joins, address),
     `-javaagent:${libraryFolder}/${JAMM}`,
     `-javaagent:${libraryFolder}/${JOLOKIA}=${jolokia}`,
     ...EXPORTS.map((name) => `--add-exports=${name}=ALL-UNNAMED`),
@@ -87,6 +87,21 @@ export function javaArguments(description: RingNodeDescription): string {
     MAIN_CLASS,
   ];
   return `${lines.map(quoted).join('\n')}\n`;
+}
+
+/** All that a commit log has but `system_auth.role_permissions`, and traces. Cassandra takes no list of what to leave out. */
+const REPLAYED_WITHOUT_RIGHTS = [
+  ...['picl', 'picl_claims', 'system', 'system_schema', 'system_distributed'],
+  ...['roles', 'role_members', 'network_permissions'].map((table) => `system_auth.${table}`),
+];
+
+function joinArguments(joins: JoinMode | undefined, address: string): readonly string[] {
+  // Cassandra heeds it until the node is a member.
+  if (joins === 'replace') return [`-Dcassandra.replace_address_first_boot=${address}`];
+  // Others do not ask a node that has not joined, but for its own clients it would count itself among a quorum.
+  if (joins === 'restore-node') return ['-Dcassandra.join_ring=false', '-Dcassandra.start_native_transport=false'];
+  if (joins === 'restore-ring') return [`-Dcassandra.replayList=${REPLAYED_WITHOUT_RIGHTS.join(',')}`];
+  return [];
 }
 
 /** For a ring of tests, or of one node: it starts soon, and has few rows. */

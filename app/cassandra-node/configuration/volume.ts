@@ -6,13 +6,14 @@ import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import type { RingNodeConfig } from '../config.ts';
 import { readIfThere, writeConfiguration } from './files.ts';
-import { readJoinMode } from './joining.ts';
+import { readJoinMode, streamsFirst } from './joining.ts';
+import { awaitsRestore } from './restored.ts';
 
 /**
  * A node that was away for longer may hold rows that were deleted since. Other nodes drop the tombstones after ten days, the grace
  * that tables have by default. One day less, since the returning node must still be repaired.
  */
-const AWAY_DAYS_MAX = 9;
+export const AWAY_DAYS_MAX = 9;
 const DAY_MS = 86_400_000;
 /** Clocks of machines differ by milliseconds. The timestamps of a clock this far behind would lose against all stored ones. */
 const CLOCK_BEHIND_MS_MAX = 3_600_000;
@@ -36,6 +37,7 @@ type StartRefusedCode =
   | 'OTHER_NODE'
   | 'UNKNOWN_DATA'
   | 'NO_ROWS'
+  | 'RESTORED'
   | 'UNREADABLE'
   | 'AWAY_TOO_LONG'
   | 'CLOCK_BEHIND';
@@ -96,6 +98,11 @@ export async function takeVolume(
       'UNKNOWN_DATA',
       `${folder} has rows, and no ${IDENTITY_FILE} that says whose: if they are those of ${own.name} of ${own.cluster}, say so once by \`${RENDER} --claim-volume\``,
     );
+  if (await awaitsRestore(folder))
+    throw new StartRefused(
+      'RESTORED',
+      `${folder} was made of a backup, and ${own.name} would answer with what was ended since: \`picl-idp ring restore\` lets it start`,
+    );
   if (isEmpty && (await readJoinMode(folder)) === undefined)
     throw new StartRefused(
       'NO_ROWS',
@@ -121,6 +128,12 @@ export async function openVolume(config: VolumeConfig): Promise<string> {
 /** Records on the volume that the node was well. @param now in ms. */
 export async function markSeen(dataFolder: string, now: number): Promise<void> {
   await writeConfiguration(dataFolder, [{ name: LAST_SEEN_FILE, text: `${new Date(now).toISOString()}\n` }]);
+}
+
+/** @returns in ms; 0 for a volume that does not have all rows of a member yet. */
+export async function lastMemberAt(dataFolder: string): Promise<number> {
+  if (!(await hasRows(dataFolder)) || streamsFirst(await readJoinMode(dataFolder))) return 0;
+  return Date.parse((await readIfThere(join(dataFolder, LAST_SEEN_FILE)))?.trim() ?? '') || 0;
 }
 
 /** Whether a folder is a volume of its own. Devices are compared, since a unit's sandbox makes a mount of a plain folder too. */

@@ -3,7 +3,7 @@
 import { Command } from 'commander';
 import { runService } from '../../platform/lifecycle.ts';
 import { readRingNodeConfig } from '../config.ts';
-import { forgetJoinMode } from '../configuration/joining.ts';
+import { noteMember } from '../configuration/joining.ts';
 import { markSeen } from '../configuration/volume.ts';
 import { createManagementClient, managementUrl } from '../management/client.ts';
 import { createRepairKeeper } from '../repair/keeper.ts';
@@ -36,7 +36,7 @@ async function startHealth(
     log,
     markSeen: async () => {
       await markSeen(folder, now());
-      await forgetJoinMode(folder);
+      await noteMember(folder);
     },
   });
   const endKeeping = eachMinute(createRepairKeeper({ management, address: host, dataFolder: folder, log, now }), {

@@ -1,4 +1,4 @@
-/** What ring nodes do when others come or go, and when they go themselves. Each is called until it is done: Cassandra answers only then. */
+/** What ring nodes do when they or others come or go, and after an upgrade. Each is called until it is done: Cassandra answers only then. */
 
 import * as z from 'zod';
 import { nodeCommand } from '../commands/node-command.ts';
@@ -15,17 +15,24 @@ const answer = z.object({ state: z.enum(['running', 'done']) });
 const compactions = reads(COMPACTIONS, { Compactions: z.array(z.record(z.string(), z.string())) });
 
 export const MEMBERSHIP_COMMANDS = {
-  cleanup: nodeCommand({
-    description: 'Deletes the rows of a keyspace that other nodes have now.',
-    parameters: z.strictObject({ keyspace: z.string().regex(/^\w{1,48}$/) }),
+  cleanup: rewriteCommand('Deletes the rows of a keyspace that other nodes have now.', {
+    task: 'Cleanup',
+    operation: 'forceKeyspaceCleanup(java.lang.String,[Ljava.lang.String;)',
+    parameters: [[]],
+  }),
+  'upgrade-files': rewriteCommand('Rewrites the files of a keyspace that an older version of Cassandra wrote.', {
+    task: 'Upgrade sstables',
+    operation: 'upgradeSSTables(java.lang.String,boolean,[Ljava.lang.String;)',
+    parameters: [true, []],
+  }),
+  join: nodeCommand({
+    description: 'Has a node that stayed aside for its repair join the ring, and take clients.',
+    parameters: z.strictObject({}),
     answer,
     questionMsMax: CALL_MS_MAX,
-    run: async ({ management }, { keyspace }) => {
-      const [{ Compactions: found }] = await management.ask(compactions);
-      if (found.some(({ taskType }) => taskType === 'Cleanup')) return RUNNING;
-      // Files whose rows are all the node's own are left alone, so that a call after the last one does nothing.
-      const operation = 'forceKeyspaceCleanup(java.lang.String,[Ljava.lang.String;)';
-      return endOf(management.ask(executes(SERVICE, { operation, parameters: [keyspace, []] }, z.number())));
+    run: ({ management }) => {
+      const call = (operation: string) => management.ask(executes(SERVICE, { operation, parameters: [] }, z.unknown()));
+      return endOf(call('joinRing()').then(() => call('startNativeTransport()')));
     },
   }),
   leave: nodeCommand({
@@ -57,6 +64,31 @@ export const MEMBERSHIP_COMMANDS = {
     },
   }),
 };
+
+interface Rewrite {
+  /** As Cassandra lists it among its compactions. */
+  readonly task: string;
+  readonly operation: string;
+  /** Those after the keyspace. */
+  readonly parameters: readonly unknown[];
+}
+
+/** Files that need nothing are left alone, so that a call after the last one does nothing. */
+function rewriteCommand(description: string, { task, operation, parameters }: Rewrite) {
+  return nodeCommand({
+    description,
+    parameters: z.strictObject({ keyspace: z.string().regex(/^\w{1,48}$/) }),
+    answer,
+    questionMsMax: CALL_MS_MAX,
+    run: async ({ management }, { keyspace }) => {
+      const [{ Compactions: found }] = await management.ask(compactions);
+      if (found.some(({ taskType }) => taskType === task)) return RUNNING;
+      // Any other number says that it gave up.
+      const succeeded = z.literal(0);
+      return endOf(management.ask(executes(SERVICE, { operation, parameters: [keyspace, ...parameters] }, succeeded)));
+    },
+  });
+}
 
 /** @throws ManagementError when Cassandra refuses. */
 async function endOf(work: Promise<unknown>): Promise<typeof RUNNING | typeof DONE> {

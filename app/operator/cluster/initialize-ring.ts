@@ -40,6 +40,8 @@ export interface InitializeParts {
   readonly runner: string;
   readonly open: OpenRingSession;
   readonly clock: Clock;
+  /** Work on a ring with this release's schema, before services get their rights. @default - none */
+  readonly beforeRights?: () => Promise<void>;
   readonly onProgress: (progress: StepProgress) => void;
 }
 
@@ -59,20 +61,24 @@ export async function initializeRing({
   open,
   atOnce,
   onProgress,
+  beforeRights,
   ...parts
 }: InitializeParts): Promise<readonly string[]> {
   const sessions = createSessions({ contact, logins, open });
   try {
-    for (const step of stepsOf({ ...parts, logins, sessions }, atOnce)) {
-      await takeWithRetries(step, { clock: parts.clock, onProgress });
-    }
+    const all = { ...parts, logins, sessions };
+    const take = (step: Step) => takeWithRetries(step, { clock: parts.clock, onProgress });
+    for (const step of stepsBeforeRights(all, atOnce)) await take(step);
+    await beforeRights?.();
+    await take(rightsStep(all));
+    await take(loginsEverywhereStep(all));
     return await otherRoles(await sessions.asOperator(), logins);
   } finally {
     await sessions.close();
   }
 }
 
-function stepsOf(parts: StepParts, atOnce: number): readonly Step[] {
+function stepsBeforeRights(parts: StepParts, atOnce: number): readonly Step[] {
   return [
     replicationUnchangedStep(parts),
     ...raiseSteps(parts, atOnce),
@@ -84,8 +90,6 @@ function stepsOf(parts: StepParts, atOnce: number): readonly Step[] {
     ...SERVICE_ROLES.map((role) => serviceRoleStep(role, parts)),
     keyspacesStep(parts),
     migrationsStep(parts),
-    rightsStep(parts),
-    loginsEverywhereStep(parts),
   ];
 }
 

@@ -29,12 +29,13 @@ export interface RingHosts {
    */
   renew(node: PlannedNode): Promise<void>;
   /**
-   * Gives a node an empty volume, in place of the one that it has or lost, and a machine that takes it. The rows of the one before are kept for a
+   * Gives a node a new volume, in place of the one that it has or lost, and a machine that takes it. The rows of the one before are kept for a
    * person to delete, where there is room for both.
+   * @param backup the id of the one that it is made of. @default - it is empty
    */
-  emptyVolume(node: PlannedNode): Promise<void>;
+  newVolume(node: PlannedNode, backup?: string): Promise<void>;
   /**
-   * Says how a node whose volume has no rows joins its ring, and has it start. A node with rows stays as it is.
+   * Says how a node whose volume is empty or restored joins its ring, and has it start. Any other stays as it is.
    * @param mode undefined: only to look at its volume.
    * @returns `unknown` for a node of a release that knows no such thing, and starts on any volume.
    * @throws Error that says why its machine does not answer, or not yet.

@@ -43,7 +43,7 @@ const EVERY_MS = 2000;
 const SHORTER_MAX = 0.25;
 /** The first read and every fifteenth after it ask all regions: a region that was cut off has not received the fence against it. */
 const ALL_REGIONS_EVERY = 15;
-const FENCES = "SELECT region, fenced, at, reason FROM picl.fences WHERE scope = 'all' LIMIT 100";
+export const FENCES = "SELECT region, fenced, at, reason FROM picl.fences WHERE scope = 'all' LIMIT 100";
 
 /**
  * Reads the fences, and repeats that until closed. All regions are asked now and then, and always while there is a fence: if

@@ -61,7 +61,7 @@ export interface RingClient {
 }
 
 interface RingClientOptions {
-  readonly driver: RingDriver;
+  readonly driver: Pick<RingDriver, 'client' | 'nodes' | 'dataCentres' | 'shutdown'>;
   readonly dataCentre: string;
   readonly roleSecret: string;
   /** Requests in flight; a quarter of them may involve other regions. Beyond that StoreUnavailable is thrown at once. */

@@ -11,6 +11,8 @@ export class SchemaDisagreement extends Error {
 export interface AgreementParts {
   /** Addresses of all ring nodes; each must be known and agree. */
   readonly nodes: readonly string[];
+  /** Addresses of nodes that are not waited for: one that is down keeps its schema. @default - none */
+  readonly away?: readonly string[];
   readonly now: () => number;
   readonly sleep: (milliseconds: number) => Promise<unknown>;
   /** How long to wait at most. @default 180,000 */
@@ -27,11 +29,11 @@ const POLL_MS = 250;
  */
 export async function awaitAgreement(
   client: SchemaReader,
-  { nodes, now, sleep, waitMsMax = WAIT_MS_MAX }: AgreementParts,
+  { nodes, away, now, sleep, waitMsMax = WAIT_MS_MAX }: AgreementParts,
 ): Promise<void> {
   const until = now() + waitMsMax;
   for (;;) {
-    const disagreement = await schemaDisagreement(client, nodes).catch((error: unknown) => {
+    const disagreement = await schemaDisagreement(client, nodes, away).catch((error: unknown) => {
       if (!(error instanceof StoreUnavailable)) throw error;
       return error.message;
     });
@@ -43,8 +45,14 @@ export async function awaitAgreement(
 }
 
 /** Why the ring nodes do not agree; undefined when they do. */
-export async function schemaDisagreement(client: SchemaReader, nodes: readonly string[]): Promise<string | undefined> {
-  return whoDisagrees(await schemaVersions(client), nodes);
+export async function schemaDisagreement(
+  client: SchemaReader,
+  nodes: readonly string[],
+  away: readonly string[] = [],
+): Promise<string | undefined> {
+  const isThere = (address: string) => !away.includes(address);
+  const versions = [...(await schemaVersions(client))].filter(([address]) => isThere(address));
+  return whoDisagrees(new Map(versions), nodes.filter(isThere));
 }
 
 /** The schema version of each ring node, by its address. */

@@ -45,18 +45,13 @@ export async function hasReplicas(session: Pick<RingSession, 'read'>, dataCentre
  * With one replica more, a majority of all still has one in common with any majority of before, so an empty replica hides nothing. With two more
  * it may not. So each is filled before the next one comes.
  * @param fill gives the data centre the rows that it lacks.
- * @returns whether there was anything to do.
  */
-export async function addReplicas(
-  parts: ReplicaParts,
-  dataCentre: string,
-  fill: () => Promise<void>,
-): Promise<boolean> {
+export async function addReplicas(parts: ReplicaParts, dataCentre: string, fill: () => Promise<void>): Promise<void> {
   const { plan, session, clock } = parts;
   const nodes = plan.nodes.map(({ address }) => address);
-  for (let isDone = false; ; isDone = true) {
+  for (;;) {
     const keyspaces = await lacking(parts, dataCentre);
-    if (keyspaces.length === 0) return isDone;
+    if (keyspaces.length === 0) return;
     const least = Math.min(...keyspaces.map(({ count }) => count));
     for (const { name, has, count } of keyspaces.filter((one) => one.count === least)) {
       await awaitAgreement(session, { nodes, ...clock });

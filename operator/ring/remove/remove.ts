@@ -1,44 +1,89 @@
-/** Has a node leave a ring for good, with its rows given to others: one of several in its rack, or a witness. */
+/** Has nodes leave a ring for good, with their rows left with others: one of several in its rack, a witness, or a lost region. */
 
 import { ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
 import { dataCentresClause, readReplication } from '../../../app/operator/cluster/replication.ts';
-import { KEYSPACES, type PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
+import {
+  KEYSPACES,
+  type PlannedNode,
+  replicationOf,
+  serialMajority,
+  servingRegions,
+} from '../../../app/operator/cluster/ring-plan.ts';
 import { SYSTEM_KEYSPACES } from '../../../app/operator/cluster/steps/system-keyspaces.ts';
+import { activeFence, FENCES } from '../../../app/storage/cassandra/fences.ts';
 import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
-import { requireWell, takeStep } from '../join-node.ts';
-import type { NodeWorkParts } from '../work-on-node.ts';
+import { repairAll } from '../repair/steps.ts';
+import { requireOthers } from '../require-well.ts';
+import { takeStep } from '../steps.ts';
+import type { NodeWorkParts, WorkParts } from '../work-on-ring.ts';
+
+type Parts = Omit<WorkParts, 'turn'>;
 
 const LEAVE_MS_MAX = 12 * 3_600_000;
 
 /** @throws ClusterRefused when its rows have no other place, or another node is not well; GateClosed after a timeout. */
 export async function removeNode(parts: NodeWorkParts): Promise<void> {
-  const { plan, node, hosts, clock, turn } = parts;
+  const { plan, node, hosts, turn } = parts;
   const others = plan.nodes.filter(({ name }) => name !== node.name);
   const isLastOfRegion = !others.some(({ dataCentre }) => dataCentre === node.dataCentre);
   refuseNeeded(parts, { others, isLastOfRegion });
-  await requireWell(others, { ...parts, name: node.name });
+  await requireOthers(others, { ...parts, name: node.name });
   await turn?.begin(`ring remove: ${node.name}`);
   // Of seven replicas four decided, the witness perhaps among them. Of the six that are left any four have one of the others.
-  if (isLastOfRegion) await dropReplicas(parts, { others, keyspaces: KEYSPACES });
-  const isAlive = await hosts.ask(node, 'status').then(
-    () => true,
-    () => false,
-  );
-  const [other] = others;
-  if (other === undefined) throw new ClusterRefused(`${node.name} is the whole ring`);
-  await takeStep(`${node.name} leaves`, parts, (onWaiting) =>
+  if (isLastOfRegion) await dropReplicas(node.dataCentre, KEYSPACES, parts);
+  const isAlive = (await hosts.ask(firstOf(others), 'status')).live.includes(node.address);
+  if (!isAlive && !isLastOfRegion) await repairAll(parts, [node]);
+  await leave(node, { ...parts, others, isAlive });
+  // Cassandra has logins wherever there is a node, so that these go last.
+  if (isLastOfRegion) await dropReplicas(node.dataCentre, SYSTEM_KEYSPACES, parts);
+  await turn?.begin('');
+}
+
+/** @throws ClusterRefused unless the region is fenced, none of its nodes is seen, and all others are well. */
+export async function removeRegion(region: string, parts: Parts): Promise<void> {
+  const { plan, hosts, session } = parts;
+  const lost = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
+  const others = plan.nodes.filter((node) => !lost.includes(node));
+  // The fence holds again as soon as the region has a replica anew, and keeps its services from rows that are not all there.
+  if (activeFence(await session.read(FENCES), servingRegions(plan))?.region !== region)
+    throw new ClusterRefused(`${region} is not fenced: picl-idp region fence ${region} declares it lost`);
+  await requireOthers(others, { ...parts, name: region });
+  const { live } = await hosts.ask(firstOf(others), 'status');
+  const alive = lost.filter(({ address }) => live.includes(address)).map(({ name }) => name);
+  if (alive.length > 0)
+    throw new ClusterRefused(
+      `${region} is not lost, the others see ${alive.join(', ')}: picl-idp ring replace fills single nodes`,
+    );
+  // Of four that decided, three may be lost. The fourth tells the others before a majority can do without it, or at least at once after.
+  const { left, needed } = serialMajority(replicationOf(plan, 'picl_claims'), region);
+  if (left >= needed) await repairAll(parts, lost);
+  await dropReplicas(region, KEYSPACES, parts);
+  if (left < needed) await repairAll(parts, lost);
+  for (const node of lost) await leave(node, { ...parts, others, isAlive: false });
+  await dropReplicas(region, SYSTEM_KEYSPACES, parts);
+}
+
+function firstOf([other]: readonly PlannedNode[]): PlannedNode {
+  if (other === undefined) throw new ClusterRefused('nothing would be left of the ring');
+  return other;
+}
+
+function leave(
+  node: PlannedNode,
+  { others, isAlive, ...parts }: Parts & { readonly others: readonly PlannedNode[]; readonly isAlive: boolean },
+): Promise<void> {
+  const { hosts, clock } = parts;
+  const other = firstOf(others);
+  return takeStep(`${node.name} leaves`, parts, (onWaiting) =>
     gate({ what: `${node.name} out of the ring`, msMax: LEAVE_MS_MAX, clock, onWaiting }, async () => {
-      const { members } = await hosts.ask(other, 'status');
-      if (!members.includes(node.address)) return undefined;
+      const views = await Promise.all(others.map((one) => hosts.ask(one, 'status')));
+      if (!views.some(({ members }) => members.includes(node.address))) return undefined;
       const { state } = isAlive
         ? await hosts.ask(node, 'leave')
         : await hosts.ask(other, 'forget', { address: node.address });
       return state === 'running' ? 'others take its rows' : 'the others do not know it yet';
     }),
   );
-  // Cassandra has logins wherever there is a node, so that these go last.
-  if (isLastOfRegion) await dropReplicas(parts, { others, keyspaces: SYSTEM_KEYSPACES });
-  await turn?.begin('');
 }
 
 /** A region has as many racks as replicas, and each rack has every row once. */
@@ -55,16 +100,18 @@ function refuseNeeded(
 }
 
 async function dropReplicas(
-  { session, node, clock }: NodeWorkParts,
-  { others, keyspaces }: { readonly others: readonly PlannedNode[]; readonly keyspaces: readonly string[] },
+  dataCentre: string,
+  keyspaces: readonly string[],
+  { plan, session, clock }: Parts,
 ): Promise<void> {
-  const nodes = others.map(({ address }) => address);
+  const nodes = plan.nodes.map(({ address }) => address);
+  const away = plan.nodes.filter((node) => node.dataCentre === dataCentre).map(({ address }) => address);
   for (const keyspace of keyspaces) {
     const found = await readReplication(session, keyspace);
-    if (found?.strategy !== 'data-centres' || !(node.dataCentre in found.replicas)) continue;
-    await awaitAgreement(session, { nodes, ...clock });
-    const { [node.dataCentre]: _gone, ...left } = found.replicas;
+    if (found?.strategy !== 'data-centres' || !(dataCentre in found.replicas)) continue;
+    await awaitAgreement(session, { nodes, away, ...clock });
+    const { [dataCentre]: _gone, ...left } = found.replicas;
     await session.change(`ALTER KEYSPACE ${keyspace} WITH replication = ${dataCentresClause(left)}`);
   }
-  await awaitAgreement(session, { nodes, ...clock });
+  await awaitAgreement(session, { nodes, away, ...clock });
 }

@@ -1,12 +1,14 @@
 /** `picl-idp ring repair`: says what it will do, and repairs the ring while clients go on. */
 
 import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
-import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
 import type { Endpoint, Output } from '../../../app/operator/options.ts';
+import { requireOneMajor } from '../../cluster/one-major.ts';
 import { openTarget } from '../../cluster/target.ts';
 import { systemClock } from '../../this-process.ts';
+import { inTurn } from '../in-turn.ts';
 import { nodeNamed } from '../node-named.ts';
-import { type RepairProgress, repairRing } from './repair.ts';
+import { asOperator } from '../work-on-ring.ts';
+import { awaitOthers, type RepairProgress, repairRing } from './repair.ts';
 
 export interface RepairOptions {
   readonly json: boolean;
@@ -31,14 +33,18 @@ export async function repairAndPrint(
   if (!json) for (const line of announcement(plan, { only, goOn })) output.log(line);
   const hosts = target.openHosts();
   try {
-    const session = await openRingSession(target.contact, await target.login('operator'));
-    try {
-      const onProgress = (progress: RepairProgress) =>
-        output.log(json ? JSON.stringify(progress) : progressText(progress));
-      await repairRing({ plan, hosts, session, only, since: begun, clock: systemClock, onProgress });
-    } finally {
-      await session.close();
-    }
+    const onProgress = (progress: RepairProgress) =>
+      output.log(json ? JSON.stringify(progress) : progressText(progress));
+    const parts = { plan, hosts, clock: systemClock, onProgress };
+    // Without a majority of the nodes nobody gets a turn.
+    const first = only ?? plan.nodes[0];
+    if (first !== undefined) await awaitOthers(first, parts);
+    const onWaiting = (detail: string) =>
+      onProgress({ node: 'the ring', keyspace: undefined, state: 'waiting', detail });
+    await inTurn(target, { away: [], onWaiting, onWarning: onWaiting }, async () => {
+      await requireOneMajor(hosts, plan.nodes);
+      await asOperator(target, (session) => repairRing({ ...parts, session, only, since: begun }));
+    });
   } finally {
     await hosts.close();
   }
@@ -58,7 +64,7 @@ function* announcement({ name, nodes }: RingPlan, { only, goOn }: Announced): It
   yield only === undefined
     ? `${name}: ${nodes.length} ring nodes repair their shares of the ring, one after the other`
     : `${name}: ${only.name} and all who have the same rows compare them, and each gets what it misses`;
-  yield '  Clients go on, while each replica of a row is read once.';
+  yield '  Clients go on, while each replica of a row is read once: a minute for each node, and one more for each GiB.';
   yield `  When this is stopped, the node ends what it has begun. To go on: ${goOn}`;
 }
 

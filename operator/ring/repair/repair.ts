@@ -56,7 +56,10 @@ export async function repairRing(parts: RepairParts): Promise<void> {
 }
 
 /** A repair compares all replicas of a row, and fails when one of them is away. */
-async function awaitOthers(node: PlannedNode, { plan, hosts, clock, onProgress }: RepairParts): Promise<void> {
+export async function awaitOthers(
+  node: PlannedNode,
+  { plan, hosts, clock, onProgress }: Pick<RepairParts, 'plan' | 'hosts' | 'clock' | 'onProgress'>,
+): Promise<void> {
   const onWaiting = (detail: string) => onProgress({ node: node.name, keyspace: undefined, state: 'waiting', detail });
   await gate({ what: `repair ${node.name}`, msMax: TOGETHER_MS_MAX, clock, onWaiting }, async () => {
     const { live } = await hosts.ask(node, 'status');

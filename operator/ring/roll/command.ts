@@ -2,42 +2,32 @@
 
 import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
-import type { Endpoint, Output } from '../../../app/operator/options.ts';
+import type { Output } from '../../../app/operator/options.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { openTarget, type RingTarget } from '../../cluster/target.ts';
 import { systemClock } from '../../this-process.ts';
 import { confirmRing } from '../confirm-ring.ts';
 import { inTurn } from '../in-turn.ts';
 import { type NodeReport, surveyRing } from '../survey.ts';
+import type { CommandParts, WorkOptions } from '../work-on-ring.ts';
 import { nodesAskedFor, type RollWish, whyRestart } from './renewals.ts';
 import { notWell, type RollProgress, rollRing } from './roll.ts';
 
-export interface RollOptions {
-  readonly json: boolean;
-  readonly ring?: string;
-  readonly contact?: Endpoint;
+export interface RollOptions extends WorkOptions {
   readonly node?: string;
   readonly all: boolean;
   /** In ms. */
   readonly startedBefore?: number;
-  readonly yes: boolean;
-  readonly dryRun: boolean;
-}
-
-interface RollAndPrintParts {
-  readonly output: Output;
-  /** @returns the answer; undefined without a terminal. */
-  readonly ask: (question: string) => Promise<string | undefined>;
 }
 
 /** From the end of a machine until the next one has taken its volume and Cassandra serves. */
-const MINUTES_EACH = 5;
+export const MINUTES_EACH = 5;
 
 /** @throws ClusterRefused when nothing was done; what `rollRing` throws. */
 export async function rollAndPrint(
   environment: string | undefined,
   options: RollOptions,
-  { output, ask }: RollAndPrintParts,
+  { output, ask }: CommandParts,
 ): Promise<void> {
   const { json, ring, contact, node, all, yes, dryRun } = options;
   const target = await openTarget({ environment, ring, contact });
@@ -77,6 +67,7 @@ function rollInTurn(target: RingTarget, { hosts, wish, away, print }: RollInTurn
   const { plan } = target;
   const node = 'the ring';
   const told = {
+    away: away.map((report) => report.node),
     onWaiting: (detail: string) => print({ node, state: 'waiting', detail }),
     onWarning: (detail: string) => print({ node, state: 'warning', detail }),
   };
@@ -123,10 +114,10 @@ function* announcement(plan: RingPlan, { reports, due, wish }: Announced): Itera
 }
 
 function printer({ json, output }: { json: boolean; output: Output }): (progress: RollProgress) => void {
-  return (progress) => output.log(json ? JSON.stringify(progress) : progressText(progress));
+  return (progress) => output.log(json ? JSON.stringify(progress) : rollText(progress));
 }
 
-function progressText({ node, state, detail, seconds }: RollProgress): string {
+export function rollText({ node, state, detail, seconds }: RollProgress): string {
   switch (state) {
     case 'begun':
       return `${node}: restarts: ${detail}`;

@@ -3,8 +3,7 @@
 import { type Clock, ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
 import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
-import { explain } from '../../../app/operator/explain.ts';
-import { type NodeReport, surveyRing } from '../survey.ts';
+import { faultsOf, type NodeReport, statusAtStart, surveyRing } from '../survey.ts';
 import type { Turn } from '../turn.ts';
 import { nodesAskedFor, type RollWish, whyRestart } from './renewals.ts';
 
@@ -114,14 +113,9 @@ async function back(
     const { id } = await hosts.machine(node);
     if (id === formerId) return `its former machine ${id} ends`;
     // Asked alone at first: all others are asked only when it may be back.
-    const { operationMode } = await hosts.ask(node, 'status').catch((error: unknown) => {
-      // What it says before it knows what it is asked for is long, and means nothing else.
-      throw /InstanceNotFound/.test(explain(error)) ? new Error('Cassandra starts') : error;
-    });
+    const { operationMode } = await statusAtStart(hosts, node);
     if (operationMode !== 'NORMAL') return `it is ${operationMode}`;
-    const reports = await surveyRing(hosts, plan.nodes);
-    const faults = reports.flatMap(({ node: { name }, fault }) => (fault === undefined ? [] : [`${name}: ${fault}`]));
-    return faults.length === 0 ? undefined : faults.join('; ');
+    return faultsOf(hosts, plan.nodes);
   });
 }
 

@@ -2,9 +2,9 @@
 
 import { explain } from '../../../app/operator/explain.ts';
 import { EXIT_FAULT, EXIT_OK, type Output } from '../../../app/operator/options.ts';
-import type { Backups } from '../../cluster/aws-backups.ts';
-import { openTarget, type RingTarget } from '../../cluster/target.ts';
+import { type Backup, type Backups, openTarget, type RingTarget } from '../../cluster/target.ts';
 import { systemClock } from '../../this-process.ts';
+import { silentJournals } from '../restore/journals.ts';
 import { surveyRing } from '../survey.ts';
 import { type Need, needsOf, type ReportedNode } from './needs.ts';
 import { statusPage } from './page.ts';
@@ -25,8 +25,11 @@ export async function printStatus(
   try {
     const [surveyed, backups] = await Promise.all([surveyRing(hosts, target.plan.nodes), backupsOf(target, output)]);
     const now = systemClock.now();
-    const reports = surveyed.map((report) => ({ ...report, backupAt: backups.get(report.node.name) }));
-    const needs = needsOf(reports, { named: target.named, now });
+    const reports = surveyed.map((report) => ({ ...report, backupAt: newestOf(backups.get(report.node.name)) }));
+    const needs = [
+      ...needsOf(reports, { named: target.named, now }),
+      ...(backups.size > 0 ? await silentJournals(target, now) : []),
+    ];
     if (json) output.log(JSON.stringify(forPrograms(target.plan.name, reports, needs)));
     else for (const line of statusPage(target.plan, { reports, needs, now })) output.log(line);
     return needs.length === 0 ? EXIT_OK : EXIT_FAULT;
@@ -43,6 +46,10 @@ async function backupsOf({ readBackups }: RingTarget, output: Output): Promise<B
     output.error(`backups are not known: ${explain(error)}`);
     return new Map();
   }
+}
+
+function newestOf(backups: readonly Backup[] | undefined): ReportedNode['backupAt'] {
+  return backups && (backups.length === 0 ? null : Math.max(...backups.map(({ at }) => at)));
 }
 
 function forPrograms(ring: string, reports: readonly ReportedNode[], needs: readonly Need[]) {

@@ -14,7 +14,7 @@ const USED_PERCENT_MAX = 70;
 /** Renewing takes minutes. It has to be somebody's turn, though, and holidays are short of people. */
 const CERTIFICATE_DAYS_MIN = 60;
 /** Backups are daily, and one may take some hours. */
-const BACKUP_HOURS_MAX = 36;
+export const BACKUP_HOURS_MAX = 36;
 const HOUR_MS = 3_600_000;
 
 export interface ReportedNode extends NodeReport {

@@ -6,8 +6,14 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { readRingNodeConfig } from '../../../app/cassandra-node/config.ts';
 import { admitNode } from '../../../app/cassandra-node/configuration/admit.ts';
-import { forgetJoinMode, type JoinMode } from '../../../app/cassandra-node/configuration/joining.ts';
+import {
+  forgetJoinMode,
+  type JoinMode,
+  noteMember,
+  readJoinMode,
+} from '../../../app/cassandra-node/configuration/joining.ts';
 import { markSeen, takeVolume } from '../../../app/cassandra-node/configuration/volume.ts';
+import { writeOrigin } from '../../../app/machine/origin.ts';
 import { RING_NODE } from '../settings.ts';
 
 const NOW = Date.parse('2026-10-20T12:00:00Z');
@@ -190,3 +196,27 @@ test.each([
   await expect(takeVolume(config, START)).rejects.toMatchObject({ code: 'NOT_MOUNTED' });
   expect(await readdir(folder)).toEqual([]);
 });
+
+test.each([
+  ['restore-node', ['role_permissions-1', 'roles-1'], undefined],
+  ['restore-ring', ['roles-1'], 'restore-ring'],
+] as const)('a volume of a backup starts only as %s, and a copy of it waits again', async (mode, tables, asMember) => {
+  const own = join(folder, 'own');
+  const start = () => takeVolume(node(), { ...START, now: Date.now() });
+  await beginNew();
+  for (const table of ['role_permissions-1', 'roles-1'])
+    await mkdir(join(own, 'data/system_auth', table), { recursive: true });
+  await writeOrigin(own, { volumeId: 'vol-2', snapshotId: 'snap-1' });
+  await expect(takeVolume(node(), { ...START, thoughAway: true })).rejects.toMatchObject({ code: 'RESTORED' });
+  expect(await admit('new')).toEqual({ state: 'restored', starts: 0 });
+  expect(await admit(mode)).toEqual({ state: 'admitted', starts: 1 });
+  await start();
+  expect(await readdir(join(own, 'data/system_auth'))).toEqual(tables);
+  await noteMember(own);
+  expect(await readJoinMode(own)).toBe(asMember);
+  await writeOrigin(own, { volumeId: 'vol-3', snapshotId: 'snap-2' });
+  await expect(start()).rejects.toMatchObject({ code: 'RESTORED' });
+});
+
+test('an empty volume does not pass for a restored one', async () =>
+  expect(await admit('restore-ring')).toEqual({ state: 'empty', starts: 0 }));

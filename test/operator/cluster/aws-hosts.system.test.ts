@@ -10,6 +10,7 @@ import {
   AttachVolumeCommand,
   CreateLaunchTemplateCommand,
   CreateLaunchTemplateVersionCommand,
+  CreateSnapshotCommand,
   CreateVolumeCommand,
   DescribeVolumesCommand,
   EC2Client,
@@ -153,7 +154,7 @@ describe('a machine', () => {
     'whose volume is to be a new one gets one like it, once, and another machine takes that',
     async () => {
       const ec2 = new EC2Client({ region: REGION });
-      const tags = { 'picl-idp:volume': 'test/ring-1', 'picl-idp:ring-node': 'ring-1', 'picl-idp:backup': 'test' };
+      const tags = { 'picl-idp:volume': 'test/ring-1', 'picl-idp:ring-node': 'ring-1', 'picl-idp:backup': 'test/ring' };
       const Tags = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
       const TagSpecifications = [{ ResourceType: 'volume' as const, Tags }];
       const AvailabilityZone = `${REGION}a`;
@@ -163,9 +164,9 @@ describe('a machine', () => {
       const hosts = target.openHosts();
       const { id: InstanceId } = await hosts.machine(nodeOf('ring-1'));
       await ec2.send(new AttachVolumeCommand({ VolumeId: lost, InstanceId, Device: '/dev/sdf' }));
-      await hosts.emptyVolume(nodeOf('ring-1'));
+      await hosts.newVolume(nodeOf('ring-1'));
       // Stopped and run again, before a machine has taken the new one.
-      await hosts.emptyVolume(nodeOf('ring-1'));
+      await hosts.newVolume(nodeOf('ring-1'));
       const ofNode = [{ Name: 'tag:picl-idp:ring-node', Values: ['ring-1'] }];
       const { Volumes: volumes = [] } = await ec2.send(new DescribeVolumesCommand({ Filters: ofNode }));
       const found = volumes.map(({ VolumeId, Size, AvailabilityZone: zone, Encrypted, Tags: own = [] }) => ({
@@ -173,7 +174,7 @@ describe('a machine', () => {
         tags: Object.fromEntries(own.map(({ Key, Value }) => [Key, Value])),
       }));
       expect(found).toHaveLength(2);
-      const { 'picl-idp:volume': tag, ...others } = tags;
+      const { 'picl-idp:volume': tag, 'picl-idp:backup': _, ...others } = tags;
       expect(found).toContainEqual(
         expect.objectContaining({ isLost: true, tags: { ...others, 'picl-idp:former-volume': tag } }),
       );
@@ -182,6 +183,26 @@ describe('a machine', () => {
         tags: { ...tags, Name: 'test ring-1' },
       });
       expect((await hosts.machine(nodeOf('ring-1'))).id).not.toBe(InstanceId);
+    },
+    MS_MAX,
+  );
+
+  test(
+    'gets a volume of its own snapshot, also while an empty one waits',
+    async () => {
+      const ec2 = new EC2Client({ region: REGION });
+      const Filters = [{ Name: 'tag:picl-idp:volume', Values: ['test/ring-1'] }];
+      const own = async () => (await ec2.send(new DescribeVolumesCommand({ Filters }))).Volumes ?? [];
+      const [{ VolumeId, Tags } = {}] = await own();
+      const { SnapshotId } = await ec2.send(
+        new CreateSnapshotCommand({ VolumeId, TagSpecifications: [{ ResourceType: 'snapshot', Tags }] }),
+      );
+      const backups = await target.readBackups();
+      expect([...backups].filter(([, found]) => found.length > 0)).toEqual([
+        ['ring-1', [{ id: SnapshotId, at: expect.any(Number) }]],
+      ]);
+      await target.openHosts().newVolume(nodeOf('ring-1'), SnapshotId);
+      expect(await own()).toMatchObject([{ SnapshotId }]);
     },
     MS_MAX,
   );

@@ -7,6 +7,7 @@ import { migrateCases } from '../../storage/cassandra/migrate-cases.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
 import { fenceCases } from '../region/fence-cases.ts';
 import { repairCases } from '../ring/repair-cases.ts';
+import { restoreCases } from '../ring/restore-cases.ts';
 import { ringCases } from '../ring/ring-cases.ts';
 import { contactCases } from './contact-cases.ts';
 import { driftCases } from './drift-cases.ts';
@@ -33,4 +34,5 @@ describeRing('a ring that nobody has started', () => {
   repairCases(theRing);
   fenceCases(theRing);
   ringCases(theRing);
+  restoreCases(theRing);
 });

@@ -5,7 +5,7 @@ import type { NodeStatus } from '../../../app/cassandra-node/health/status.ts';
 import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
 import { addNodes } from '../../../operator/ring/add/add.ts';
-import { removeNode } from '../../../operator/ring/remove/remove.ts';
+import { removeNode, removeRegion } from '../../../operator/ring/remove/remove.ts';
 import { hostsThatAnswer } from '../support/ring-hosts.ts';
 import { PLAN, simulateRing } from './simulated-ring.ts';
 
@@ -105,7 +105,7 @@ test('a region that comes anew gets one replica after the other, each filled bef
   });
   await addNodes(parts);
   const filled = ['ring-1 is filled', 'ring-2 is filled', 'ring-3 is filled'];
-  expect(did.slice(0, -2)).toEqual([
+  expect(did.slice(0, -4)).toEqual([
     ...['ring-1 joins by rebuild', 'ring-2 joins by rebuild', 'ring-3 joins by rebuild'],
     ...['claims in {west:1,middle:1,east:1}', ...filled, 'claims in {west:1,middle:1,east:2}', ...filled],
     ...['claims in {west:1,middle:1,east:3}', ...filled],
@@ -127,5 +127,22 @@ test('the only node of a rack stays', async () => {
   await expect(removeNode({ ...parts, node: only })).rejects.toThrow(
     'ring-2 is the only node of b, where each row of east has a replica: add another one there before',
   );
+  expect(did).toEqual([]);
+});
+
+test('a replica that a stopped run has added is filled before the next one comes', async () => {
+  const { did, parts } = ringWithout([], { claims: { west: 1, middle: 1, east: 2 }, rows: { west: 1, east: 2 } });
+  await addNodes(parts);
+  expect(did.slice(0, 3)).toEqual(['ring-1 is filled', 'ring-2 is filled', 'ring-3 is filled']);
+  expect(did).toContain('claims in {west:1,middle:1,east:3}');
+});
+
+test.each([
+  [false, 'west is not fenced'],
+  [true, 'west is not lost, the others see ring-4'],
+])('a region that runs is not given up (fenced: %s)', async (fenced, why) => {
+  const { did, parts } = ringWithout([], { claims: {}, rows: {} });
+  const session = { ...parts.session, read: async () => [{ region: 'west', fenced, at: 1 }] };
+  await expect(removeRegion('west', { ...parts, session })).rejects.toThrow(why);
   expect(did).toEqual([]);
 });

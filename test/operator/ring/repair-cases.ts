@@ -1,11 +1,9 @@
 /** Rows that a ring node missed for good come back to it: by Cassandra's schedule, and by an operator's command. */
 
 import { describe, expect, test } from '@jest/globals';
-import * as z from 'zod';
-import { createManagementClient, executes } from '../../../app/cassandra-node/management/client.ts';
 import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
-import { forgetHints, keepHints } from '../../../tools/prove/ring/management.ts';
+import { forgetHints, keepHints, scheduleRepairs } from '../../../tools/prove/ring/management.ts';
 import type { RingNode } from '../../../tools/prove/ring/plan.ts';
 import type { Ring } from '../../../tools/prove/ring/ring.ts';
 import { until } from '../../support/until.ts';
@@ -50,9 +48,9 @@ export function repairCases(theRing: () => Ring): void {
         expect(await found()).toEqual([]);
         // Whose turn is first is for Cassandra to say, and either has the row's replicas compared.
         const all = Object.values(theNodes());
-        await Promise.all(all.map((node) => schedule(node, { isOn: true })));
+        await Promise.all(all.map((node) => scheduleRepairs(node, '0s')));
         await until('the row', async () => (await found()).length > 0, { msMax: REPAIRED_MS_MAX, everyMs: 500 });
-        await Promise.all(all.map((node) => schedule(node, { isOn: false })));
+        await Promise.all(all.map((node) => scheduleRepairs(node, undefined)));
         expect(await found()).toEqual([1]);
       },
       MS_MAX,
@@ -79,21 +77,6 @@ export function repairCases(theRing: () => Ring): void {
       MS_MAX,
     );
   });
-}
-
-/** Cassandra's own schedule, with no time between two repairs. */
-async function schedule({ managementUrl: url }: RingNode, { isOn }: { readonly isOn: boolean }): Promise<void> {
-  const management = createManagementClient({ url, timeoutMs: 10_000 });
-  const call = (operation: string, ...parameters: readonly unknown[]) =>
-    executes('org.apache.cassandra.db:type=AutoRepairService', { operation, parameters }, z.unknown());
-  try {
-    await management.ask(
-      call('setRepairMinInterval', 'full', isOn ? '0s' : '3d'),
-      call('setAutoRepairEnabled', 'full', isOn),
-    );
-  } finally {
-    await management.close();
-  }
 }
 
 async function withSession<Result>(

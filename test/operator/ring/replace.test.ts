@@ -26,14 +26,18 @@ async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
   for (const name of away) ring.stateOf({ name }).awayUntil = Number.POSITIVE_INFINITY;
   const did: string[] = [];
   let held = volume;
+  const lose = () => Object.assign(ring.stateOf(NODE), { awayUntil: Number.POSITIVE_INFINITY });
+  if (volume !== 'has-rows') lose();
   const admit: RingHosts['admit'] = async (_node, mode) => {
     if (held === undefined) throw new Error('its machine does not answer');
     if (held !== 'empty' || mode === undefined) return held;
     did.push(`admit as ${mode}`);
     held = 'has-rows';
+    ring.stateOf(NODE).awayUntil = 0;
     return 'admitted';
   };
-  const emptyVolume = async () => {
+  const giveVolume = async () => {
+    lose();
     did.push('new volume');
     held = 'empty';
   };
@@ -49,7 +53,7 @@ async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
         'repair-look': async () => ({ state: 'done' }),
         'repair-note': async () => ({}),
       },
-      { admit, emptyVolume, machine: ring.hosts.machine },
+      { admit, newVolume: giveVolume, machine: ring.hosts.machine },
     ),
   };
   const recorded: string[] = [];
@@ -97,7 +101,13 @@ test.each([
   expect(await replace({ volume })).toEqual({ did: [], ended: why, recorded: [] });
   const { did, ended } = await replace({ volume, newVolume: true });
   expect(ended).toBe('done');
-  expect(did.slice(2, 4)).toEqual(['new volume', 'admit as replace']);
+  // Compared when it takes no writes any more.
+  expect(did.slice(0, 4)).toEqual([
+    'new volume',
+    'repair own of ring-1 without it',
+    'repair own of ring-3 without it',
+    'admit as replace',
+  ]);
 });
 
 test('nothing is begun while another node is away', async () => {

@@ -126,3 +126,22 @@ test('the first ever makes the table, unless nodes disagree about the schema', a
   expect(await takeTurn(mixed.parts('one'))).toBeUndefined();
   expect(mixed.made).toEqual([]);
 });
+
+test('a dead node, which keeps the schema that it had, holds up no first turn', async () => {
+  const ring = simulateTurns({ hasTable: false, agrees: false });
+  const before = ring.now();
+  const turn = await takeTurn(ring.parts('one', { away: ['10.0.0.2'] }));
+  expect({ hasTurn: turn !== undefined, waited: ring.now() - before }).toEqual({ hasTurn: true, waited: 0 });
+  await turn?.end(true);
+});
+
+test('a repair between a stop and the next run does not hide what was left', async () => {
+  const { parts } = simulateTurns();
+  const stopped = await takeTurn(parts('one'));
+  await stopped?.begin('ring replace');
+  await stopped?.end(false);
+  await (await takeTurn(parts('repair')))?.end(true);
+  const next = await takeTurn(parts('two'));
+  expect(next?.left).toBe('ring replace');
+  await next?.end(true);
+});

@@ -36,8 +36,6 @@ function make(execute: Execute, { requestsMax = 8, requestMsMax = 500, isCut = f
         }) as unknown as cassandra.Client['execute'],
       },
       nodes: () => [{ address: '10.0.0.1', isUp: true }],
-      answerers: async () => [],
-      strangers: () => [],
       dataCentres: () => ['us-east-1'],
       shutdown: async () => void told.push('closed'),
     },

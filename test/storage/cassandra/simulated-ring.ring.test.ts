@@ -2,9 +2,9 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
+import { eachOf } from '../../../app/platform/each-of.ts';
 import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
-import { eachOf } from '../../../tools/prove/workload/bounded.ts';
 import { createRandom } from '../../../tools/prove/workload/random.ts';
 import { withRetries } from '../../../tools/prove/workload/with-retries.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';

@@ -1,6 +1,6 @@
 /** What a proof does to a ring as its operator: statements that no service may send. */
 
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import type cassandraDriver from 'cassandra-driver';
@@ -13,6 +13,7 @@ export interface Operator {
   close(): Promise<void>;
 }
 
+const RECONNECT_MS = 2000;
 const READ_MS_MAX = 30_000;
 /** A ring whose nodes are killed, on a machine with two processors, may be busy for so long. */
 const BUSY_MS_MAX = 120_000;
@@ -24,13 +25,20 @@ const AGREEMENT_SECONDS_MAX = 1;
 export async function openOperator(ring: Ring, region: string): Promise<Operator> {
   const { default: cassandra } = await import('cassandra-driver');
   const file = join(ring.description.secretsFolder, 'ring-role/operator.json');
-  const { username, password, authorityPem } = JSON.parse(await readFile(file, 'utf8')) as Record<string, string>;
+  const login = () => JSON.parse(readFileSync(file, 'utf8')) as Record<string, string>;
+  const { authorityPem } = login();
   const nodes = ring.nodes.filter(({ dataCentre }) => dataCentre === region);
   const { client, close } = closableClient(cassandra, {
     contactPoints: nodes.map(({ address }) => address),
     localDataCenter: region,
     protocolOptions: { port: nodes[0]?.cqlPort ?? 0, maxSchemaAgreementWaitSeconds: AGREEMENT_SECONDS_MAX },
-    authProvider: new cassandra.auth.PlainTextAuthProvider(username ?? '', password ?? ''),
+    // Read for each connection: proofs replace the password.
+    authProvider: Object.defineProperty(
+      new cassandra.auth.PlainTextAuthProvider(login()['username'] ?? '', ''),
+      'password',
+      { get: () => login()['password'] },
+    ),
+    policies: { reconnection: new cassandra.policies.reconnection.ConstantReconnectionPolicy(RECONNECT_MS) },
     sslOptions: { ca: [authorityPem ?? ''], rejectUnauthorized: true },
     socketOptions: { readTimeout: READ_MS_MAX },
     queryOptions: { consistency: cassandra.types.consistencies.localQuorum, prepare: true },

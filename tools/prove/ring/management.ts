@@ -134,3 +134,23 @@ export async function takeSnapshot(node: RingNode, name: string, keyspaces: read
     calls('takeSnapshot(java.lang.String,java.util.Map,[Ljava.lang.String;)', [name, {}, keyspaces]),
   ]);
 }
+
+/** Which of some accounts a node has in its own files, whatever others would answer for it. */
+export async function accountsOn(node: RingNode, emails: readonly string[]): Promise<readonly string[]> {
+  await askNode(node, [calls('forceKeyspaceFlush(java.lang.String,[Ljava.lang.String;)', ['picl_claims', []])]);
+  const table = 'org.apache.cassandra.db:type=Tables,keyspace=picl_claims,table=accounts';
+  const found: string[] = [];
+  for (const email of emails) {
+    const operation = { operation: 'getSSTablesForKey(java.lang.String)', parameters: [email] };
+    const [files] = await askNode(node, [executes(table, operation, z.array(z.string()))]);
+    if (files.length > 0) found.push(email);
+  }
+  return found;
+}
+
+/** Cassandra's own schedule of repairs, which a test ring begins without. @param every such as `60s`; undefined ends it. */
+export async function scheduleRepairs(node: RingNode, every: string | undefined): Promise<void> {
+  const call = (operation: string, value: unknown) =>
+    executes('org.apache.cassandra.db:type=AutoRepairService', { operation, parameters: ['full', value] }, z.unknown());
+  await askNode(node, [call('setRepairMinInterval', every ?? '3d'), call('setAutoRepairEnabled', every !== undefined)]);
+}

@@ -22,6 +22,8 @@ export interface RingRegion {
   readonly holds: 'everything' | 'claims';
   readonly replicationFactor: number;
   readonly nodes: readonly RingNode[];
+  /** Where the dbwriters of a region that serves keep its journal. */
+  readonly journal?: string;
 }
 
 /** What is in the file that `picl-idp cluster init --ring` reads. */
@@ -35,11 +37,19 @@ export interface RingDescription {
   readonly secretsFolder: string;
   /** Each node has a folder of its name in it, with `data` and `conf`. */
   readonly nodesFolder: string;
+  /** Each node that was backed up has a folder of its name in it. */
+  readonly backupsFolder: string;
+  readonly accountsHost: string;
   /** Those of the ring as it begins. */
   readonly regions: readonly RingRegion[];
   /** A region more, which may come and go. */
   readonly witness: RingRegion;
+  /** One more node for each rack of the first region: they have a network and secrets, and no part in the ring. */
+  readonly spares: readonly RingNode[];
 }
+
+/** Of the public URL of all services on a test ring. */
+export const ACCOUNTS_HOST = 'accounts.example:9000';
 
 /** Rings on one machine at once, each with addresses of its own. */
 export const SLOTS_MAX = 20;
@@ -59,13 +69,30 @@ const WITNESS: RegionPlace = { name: 'us-east-2', holds: 'claims', zones: ['use2
  * @param slot which of the rings of this machine; 0 has 198.18.1.1, 198.18.2.1 and so on.
  * @param nodesPerRegion of the regions that serve, from 1 to 3; the witness has one.
  */
-export function planRegions(slot: number, nodesPerRegion: number): Pick<RingDescription, 'regions' | 'witness'> {
+export function planRegions(
+  slot: number,
+  nodesPerRegion: number,
+): Pick<RingDescription, 'regions' | 'witness' | 'spares'> {
   const regions = SERVING.map((place, index) =>
     planRegion(place, { network: slot * SLOT_WIDTH + index + 1, before: index * nodesPerRegion, nodesPerRegion }),
   );
   const before = SERVING.length * nodesPerRegion;
   const network = slot * SLOT_WIDTH + SERVING.length + 1;
-  return { regions, witness: planRegion(WITNESS, { network, before, nodesPerRegion: 1 }) };
+  const spares = (regions[0]?.nodes ?? []).map((mate, index) => {
+    const address = mate.address.replace(/\d+$/, String(nodesPerRegion + index + 1));
+    return {
+      ...mate,
+      name: `ring-${before + index + 2}`,
+      address,
+      managementUrl: managementUrlOf(address),
+      seed: false,
+    };
+  });
+  return { regions, witness: planRegion(WITNESS, { network, before, nodesPerRegion: 1 }), spares };
+}
+
+function managementUrlOf(address: string): string {
+  return `http://${address}:${MANAGEMENT_PORT}`;
 }
 
 interface RegionNumbers {
@@ -90,7 +117,7 @@ function planRegion(
       cqlPort: CQL_PORT,
       storagePort: STORAGE_PORT,
       healthPort: HEALTH_PORT,
-      managementUrl: `http://${address}:${MANAGEMENT_PORT}`,
+      managementUrl: managementUrlOf(address),
       seed: holds === 'everything',
     };
   });
@@ -102,8 +129,12 @@ export function seedsOf({ regions }: RingDescription): readonly RingNode[] {
   return regions.flatMap(({ nodes }) => nodes.filter(({ seed }) => seed));
 }
 
-export function everyRegion({ regions, witness }: Pick<RingDescription, 'regions' | 'witness'>): readonly RingRegion[] {
-  return [...regions, witness];
+/** With all nodes that may ever be members. */
+export function everyRegion({ regions, witness, spares }: RingDescription): readonly RingRegion[] {
+  return [...regions, witness].map((region) => ({
+    ...region,
+    nodes: [...region.nodes, ...spares.filter(({ dataCentre }) => dataCentre === region.name)],
+  }));
 }
 
 /** The network of a region, as routes name it. */
@@ -124,11 +155,12 @@ const SHIFT_OF_A_REGION = 1000n;
 
 /** The node's one token: evenly spaced within its region, a little aside from the other regions' tokens. */
 export function initialToken(regions: readonly RingRegion[], name: string): string {
-  for (const [index, { nodes }] of regions.entries()) {
+  for (const [index, { nodes, replicationFactor: racks }] of regions.entries()) {
     const place = nodes.findIndex((node) => node.name === name);
     if (place < 0) continue;
-    const token =
-      LEAST_TOKEN + (RING_TOKENS / BigInt(nodes.length)) * BigInt(place) + SHIFT_OF_A_REGION * BigInt(index + 1);
+    // A spare is across the ring from the other node of its rack.
+    const offset = (RING_TOKENS / BigInt(racks)) * BigInt(place % racks) + (place < racks ? 0n : RING_TOKENS / 2n + 1n);
+    const token = LEAST_TOKEN + (offset % RING_TOKENS) + SHIFT_OF_A_REGION * BigInt(index + 1);
     return String(token);
   }
   throw new RangeError(`the ring has no node ${name}`);

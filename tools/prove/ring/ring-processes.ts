@@ -6,10 +6,11 @@ import { openSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Admission, admitNode } from '../../../app/cassandra-node/configuration/admit.ts';
-import { forgetJoinMode, type JoinMode } from '../../../app/cassandra-node/configuration/joining.ts';
+import { type JoinMode, noteMember } from '../../../app/cassandra-node/configuration/joining.ts';
 import { reloadCertificates } from '../../../app/cassandra-node/configuration/running.ts';
 import { hasRows, StartRefused } from '../../../app/cassandra-node/configuration/volume.ts';
 import { createManagementClient } from '../../../app/cassandra-node/management/client.ts';
+import { copyBack, takeBackup } from './backups.ts';
 import { type ConfigureOptions, configureNode, volumeOf } from './configuration.ts';
 import type { RingNetwork } from './network.ts';
 import type { RingNode } from './plan.ts';
@@ -39,6 +40,10 @@ export interface RingProcesses {
   kill(node: RingNode): Promise<void>;
   /** Kills it, and removes all that it had. */
   erase(node: RingNode): Promise<void>;
+  /** Copies its files as they are at one moment, as a snapshot of a volume has them. */
+  backup(node: RingNode): Promise<void>;
+  /** Erases it, and gives it the files of a backup. */
+  restore(node: RingNode, backup: string): Promise<void>;
   hasRows(node: RingNode): Promise<boolean>;
   freeze(node: RingNode): void;
   thaw(node: RingNode): void;
@@ -69,6 +74,10 @@ export function createRingProcesses({ network, runFolder, ...configuration }: Ri
     const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
     await ended.finally(() => clearTimeout(timer));
   };
+  const erase = async (node: RingNode) => {
+    await end(node, 'SIGKILL');
+    await rm(folderOf(node), { recursive: true, force: true });
+  };
   const signal = (node: RingNode, frozen: boolean) => {
     const process = running.get(node.name);
     if (process === undefined) throw new Error(`${node.name} does not run`);
@@ -83,14 +92,14 @@ export function createRingProcesses({ network, runFolder, ...configuration }: Ri
       if (!running.has(node.name)) throw new Error(`${node.name} ended`);
     };
     await waitUntilServing(node, { msMax: MEMBER_MS_MAX, stillWorthIt });
-    await forgetJoinMode(volumeFor(node).RING_NODE_DATA_FOLDER);
+    await noteMember(volumeFor(node).RING_NODE_DATA_FOLDER);
   };
   const start = async (node: RingNode) => {
     if (running.has(node.name)) return;
     const folder = folderOf(node);
     await mkdir(folder, { recursive: true });
     const argumentsFile = await configureNode(node, { ...configuration, folder }).catch((error: unknown) => {
-      if (error instanceof StartRefused && error.code === 'NO_ROWS') return undefined;
+      if (error instanceof StartRefused && ['NO_ROWS', 'RESTORED'].includes(error.code)) return undefined;
       throw error;
     });
     if (argumentsFile === undefined) return;
@@ -119,9 +128,14 @@ export function createRingProcesses({ network, runFolder, ...configuration }: Ri
     },
     stop: (node) => end(node, 'SIGTERM'),
     kill: (node) => end(node, 'SIGKILL'),
-    erase: async (node) => {
-      await end(node, 'SIGKILL');
-      await rm(folderOf(node), { recursive: true, force: true });
+    erase,
+    backup: async (node) => {
+      signal(node, true);
+      await takeBackup(volumeFor(node), configuration.description).finally(() => signal(node, false));
+    },
+    restore: async (node, backup) => {
+      await erase(node);
+      await copyBack(backup, volumeFor(node), configuration.description);
     },
     hasRows: (node) => hasRows(volumeFor(node).RING_NODE_DATA_FOLDER),
     freeze: (node) => signal(node, true),

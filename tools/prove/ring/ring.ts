@@ -35,6 +35,8 @@ export interface Ring {
   admit(node: RingNode, mode: JoinMode): Promise<void>;
   /** Ends a node, and removes all that it had, as when its volume is lost. */
   erase(node: RingNode): Promise<void>;
+  /** Takes a backup of a running node. */
+  backup(node: RingNode): Promise<void>;
   /** Makes a node stand still: its connections stay open and nothing answers. */
   freeze(node: RingNode): Promise<void>;
   thaw(node: RingNode): Promise<void>;
@@ -105,6 +107,7 @@ export async function openRing(runFolder: string): Promise<Ring> {
     kill: (node) => act(node, 'kill'),
     admit: (node, mode) => act(node, `admit/${mode}`),
     erase: (node) => act(node, 'erase'),
+    backup: (node) => act(node, 'backup'),
     freeze: (node) => act(node, 'freeze'),
     thaw: (node) => act(node, 'thaw'),
     correct: (node) => act(node, 'correct'),

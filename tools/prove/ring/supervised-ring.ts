@@ -1,19 +1,20 @@
 /** A ring in its supervisor's process: started, disturbed on request, and repaired. */
 
+import { join } from 'node:path';
 import type { Admission } from '../../../app/cassandra-node/configuration/admit.ts';
 import { JOIN_MODES } from '../../../app/cassandra-node/configuration/joining.ts';
 import type { StepProgress } from '../../../app/operator/cluster/initialize-ring.ts';
 import { fetchCassandra } from '../../cassandra/jars.ts';
 import { bringUp } from './bring-up.ts';
 import { makeNetwork, type RingNetwork } from './network.ts';
-import { everyRegion, planRegions, type RingDescription, type RingNode } from './plan.ts';
+import { ACCOUNTS_HOST, everyRegion, planRegions, type RingDescription, type RingNode } from './plan.ts';
 import { createRingProcesses, type NodeStatus, type RingProcesses } from './ring-processes.ts';
 import { runFiles } from './run-files.ts';
 import { makeRingSecrets } from './secrets.ts';
 import { waitUntilServing, waitUntilTogether } from './standing.ts';
 import { addReplicas, removeReplicas } from './witness.ts';
 
-const NODE_ACTIONS = ['start', 'correct', 'stop', 'kill', 'freeze', 'thaw', 'erase'] as const;
+const NODE_ACTIONS = ['start', 'correct', 'stop', 'kill', 'freeze', 'thaw', 'erase', 'backup'] as const;
 
 /** A machine that is busy with other tests needs minutes. */
 const START_MS_MAX = 600_000;
@@ -26,6 +27,8 @@ export interface SupervisedRing {
   act(nodeName: string, action: string): Promise<void>;
   /** Lets a node without rows join; with no mode, only says whether it waits. @throws RangeError when there is no such node or way to join. */
   admit(nodeName: string, mode: string): Promise<Admission>;
+  /** Ends a node, and gives it the files of one of its backups. */
+  restore(nodeName: string, backup: string): Promise<void>;
   /** @throws RangeError when there is no such region, or they are cut already. */
   cut(one: string, other: string): void;
   heal(one: string, other: string): void;
@@ -52,14 +55,7 @@ export async function superviseRing({
   tell,
 }: SupervisedRingOptions): Promise<SupervisedRing> {
   const files = runFiles(runFolder);
-  const description: RingDescription = {
-    clusterName: `picl-idp-test-${slot}`,
-    slot,
-    supervisor: files.socket,
-    secretsFolder: files.secrets,
-    nodesFolder: runFolder,
-    ...planRegions(slot, nodesPerRegion),
-  };
+  const description = planRing({ slot, runFolder, nodesPerRegion });
   const jarsFolder = await fetchCassandra();
   await makeRingSecrets(description);
   const network = makeNetwork(slot, everyRegion(description));
@@ -96,6 +92,7 @@ export async function superviseRing({
         throw new RangeError(`a node joins as one of ${JOIN_MODES.join(', ')}, got ${mode}`);
       return processes.admit(nodeOf(nodeName), known);
     },
+    restore: (nodeName, backup) => processes.restore(nodeOf(nodeName), backup),
     ...links,
     addWitness: witness.add,
     mend: async () => {
@@ -109,6 +106,22 @@ export async function superviseRing({
       await witness.remove();
     },
     nodes: () => all.map(processes.status),
+  };
+}
+
+function planRing({ slot, runFolder, nodesPerRegion }: Omit<SupervisedRingOptions, 'tell'>): RingDescription {
+  const files = runFiles(runFolder);
+  const { regions, ...others } = planRegions(slot, nodesPerRegion);
+  return {
+    clusterName: `picl-idp-test-${slot}`,
+    slot,
+    supervisor: files.socket,
+    secretsFolder: files.secrets,
+    nodesFolder: runFolder,
+    backupsFolder: join(runFolder, 'backups'),
+    accountsHost: ACCOUNTS_HOST,
+    regions: regions.map((region) => ({ ...region, journal: `file:${join(runFolder, `journal-${region.name}`)}` })),
+    ...others,
   };
 }
 

@@ -14,7 +14,7 @@ interface SupervisorParts {
 }
 
 /**
- * Answers GET /status, POST /nodes/NODE/ACTION, POST /nodes/NODE/admit/MODE, POST /links/REGION/REGION/cut or heal, POST /witness, and GET /turn, whose answer
+ * Answers GET /status, POST /nodes/NODE/ACTION, POST /nodes/NODE/admit/MODE or restore/BACKUP, POST /links/REGION/REGION/cut or heal, POST /witness, and GET /turn, whose answer
  * begins when it is the asker's turn and ends when the asker hangs up.
  */
 export async function serveSupervisor(socket: string, parts: SupervisorParts): Promise<void> {
@@ -41,7 +41,7 @@ async function answer(request: IncomingMessage, response: ServerResponse, parts:
       return lend(response, takeTurn);
     case 'POST nodes':
       if (other === 'admit') return send(response, 200, { state: await ring.admit(one, action) });
-      await ring.act(one, other);
+      await (other === 'restore' ? ring.restore(one, action) : ring.act(one, other));
       return send(
         response,
         200,

@@ -4,7 +4,7 @@ import { dataCentresClause } from '../../../app/operator/cluster/replication.ts'
 import { type Replication, replicationOf, systemReplication } from '../../../app/operator/cluster/ring-plan.ts';
 import { SYSTEM_KEYSPACES } from '../../../app/operator/cluster/steps/system-keyspaces.ts';
 import { decommission } from './management.ts';
-import { everyRegion, type RingDescription } from './plan.ts';
+import type { RingDescription } from './plan.ts';
 import { changeSchema } from './schema.ts';
 
 /**
@@ -12,7 +12,7 @@ import { changeSchema } from './schema.ts';
  * four of the seven have one of any four of the six.
  */
 export function addReplicas(description: RingDescription): Promise<void> {
-  return replicate(description, everyRegion(description));
+  return replicate(description, [...description.regions, description.witness]);
 }
 
 /** Has the node leave the ring, and takes its replicas away after: Cassandra keeps logins wherever there is a node. It still runs then. */

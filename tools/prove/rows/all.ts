@@ -5,11 +5,17 @@ import { assignmentsRace } from './assignments-race.ts';
 import { claimsRace } from './claims-race.ts';
 import { clockSkew } from './clock-skew.ts';
 import { cut } from './cut.ts';
+import { grow } from './grow.ts';
+import { regionAnew } from './region-anew.ts';
 import { regionLost } from './region-lost.ts';
+import { replace } from './replace.ts';
 import { replicationLag } from './replication-lag.ts';
+import { restore } from './restore.ts';
+import { restoreNode } from './restore-node.ts';
 import { roll } from './roll.ts';
 import { signOutNever } from './sign-out-never.ts';
 import { writesAcknowledged } from './writes-acknowledged.ts';
+import { years } from './years.ts';
 import { zombie } from './zombie.ts';
 
 export const ROWS: readonly ProofRow[] = [
@@ -20,6 +26,12 @@ export const ROWS: readonly ProofRow[] = [
   assignmentsRace,
   writesAcknowledged,
   roll,
+  replace,
+  restoreNode,
+  grow,
+  regionAnew,
+  restore,
+  years,
   cut,
   regionLost,
   zombie,

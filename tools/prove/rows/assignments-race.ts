@@ -1,12 +1,12 @@
 /** `assignments.race`: users of a service sign in for the first time, and with new keys, from both regions at once while nodes are killed. */
 
 import { createAssignmentCommands } from '../../../app/dbwriter/assignments/assign-user.ts';
+import { eachOf } from '../../../app/platform/each-of.ts';
 import type { AssignmentWriter } from '../../../app/storage/commands/table.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { Store } from '../../../app/storage/open.ts';
 import { hintsDelivered } from '../environment/environment.ts';
 import { none, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
-import { eachOf } from '../workload/bounded.ts';
 import { createRandom } from '../workload/random.ts';
 import { withRetries } from '../workload/with-retries.ts';
 

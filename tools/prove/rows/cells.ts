@@ -1,11 +1,11 @@
 /** Trying the cells of the table of cases: every operation, in one region, in one case. */
 
+import { eachOf } from '../../../app/platform/each-of.ts';
 import { CASES, type Case, type CellEnding, endingOf, OPERATIONS, type OperationName } from '../cases.ts';
 import type { Finding, ProofContext } from '../proof-row.ts';
 import { answerTo, beginPasswordChange, clientIn, type Ending } from '../services/client.ts';
 import { type Material, makeMaterial } from '../services/material.ts';
 import { ERRNOS, OPERATION_REQUESTS, REPEATED_ERRNOS } from '../services/operation-requests.ts';
-import { eachOf } from '../workload/bounded.ts';
 import { percentilesOf, percentilesText } from './percentiles.ts';
 
 const OPERATIONS_AT_ONCE = 4;

@@ -1,9 +1,9 @@
 /** `clock.skew`: a writer whose clock is ten minutes ahead, then corrected: what is changed later wins. */
 
+import { eachOf } from '../../../app/platform/each-of.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { DeviceRecord, SealedAccountRecord, SessionRecord } from '../../../app/storage/records.ts';
 import { none, type ProofRow, scaled } from '../proof-row.ts';
-import { eachOf } from '../workload/bounded.ts';
 import { newPassword } from '../workload/passwords.ts';
 import { createRandom, type Random } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';

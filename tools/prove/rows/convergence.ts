@@ -1,10 +1,10 @@
 /** Waits until a region has all that the other region stored while they were cut off, and measures the time. */
 
+import { eachOf } from '../../../app/platform/each-of.ts';
 import type { Operator } from '../environment/operator.ts';
 import type { Finding, ProofContext } from '../proof-row.ts';
 import { type Load, storedIdOf } from '../services/load.ts';
 import { newEmail } from '../services/operation-requests.ts';
-import { eachOf } from '../workload/bounded.ts';
 import { machineClock } from '../workload/testbed.ts';
 import type { Cell, PreparedCase } from './cells.ts';
 

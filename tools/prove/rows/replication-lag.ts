@@ -1,8 +1,8 @@
 /** `replication.lag`: a row written each way, read in the other region. */
 
+import { eachOf } from '../../../app/platform/each-of.ts';
 import type { ProofContext, ProofRow } from '../proof-row.ts';
 import { scaled } from '../proof-row.ts';
-import { eachOf } from '../workload/bounded.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
 import { createAccount, setPassword } from '../workload/steps.ts';

@@ -1,10 +1,10 @@
 /** `sign-out.never`: a client that hops regions right after sign-up, login and password change is never wrongly refused. */
 
 import type { AccountsClient } from '../../../app/client/client.ts';
+import { eachOf } from '../../../app/platform/each-of.ts';
 import { none, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
 import { type Answered, answerTo, clientIn } from '../services/client.ts';
 import type { Services } from '../services/services.ts';
-import { eachOf } from '../workload/bounded.ts';
 import { createRandom } from '../workload/random.ts';
 import { machineClock } from '../workload/testbed.ts';
 import { sessionLag } from './lag.ts';

@@ -1,19 +1,19 @@
 /** `zombie`: ring nodes that were away past hints, the grace of tombstones and the end of every clock come back, and nothing that was ended does. */
 
 import { dataCentresClause } from '../../../app/operator/cluster/replication.ts';
+import { eachOf } from '../../../app/platform/each-of.ts';
 import { catchUnavailable } from '../../../app/storage/cassandra/decision.ts';
 import { forgetEndedAccount } from '../../../app/storage/cassandra/ended-accounts.ts';
 import { ENDED_ACCOUNT_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
 import { hintsDelivered, type ProofEnvironment } from '../environment/environment.ts';
 import type { Operator } from '../environment/operator.ts';
-import { LONGEST_MS } from '../environment/short-clocks.ts';
+import { LONGEST_MS, shortenGrace } from '../environment/short-clocks.ts';
 import type { Operation } from '../history/history.ts';
 import { type Finding, none, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
 import { comeBack, compact, forgetHints, keepHints, standAside, untilUnreachable } from '../ring/management.ts';
 import type { RingNode } from '../ring/plan.ts';
 import type { Ring } from '../ring/ring.ts';
 import { changeSchema } from '../ring/schema.ts';
-import { eachOf } from '../workload/bounded.ts';
 import { readFinalState } from '../workload/final-state.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
@@ -36,8 +36,6 @@ const READS_AT_ONCE = 16;
 const GRACE_SECONDS = 1;
 const LAG_MS_MAX = 30_000;
 const KEYSPACES = ['picl', 'picl_claims'];
-/** What is read at the end. With nodes away each change of a table waits for a while. */
-const TABLES = ['picl_claims.accounts', 'picl.account_emails', 'picl.sessions', 'picl.one_time_tokens'];
 /** A table of its own, in which rows are removed as naive stores do it: so that it shows whether the grace is over. */
 const CONTROL = 'prove_control';
 const CONTROL_ROWS = 50;
@@ -63,7 +61,7 @@ export const zombie: ProofRow = {
     const sleepers = regions.map((region) => random.pick(ring.nodes.filter(({ dataCentre }) => dataCentre === region)));
     const awake = ring.nodes.filter((node) => !sleepers.includes(node));
     await Promise.all(sleepers.map((node) => ring.stop(node)));
-    const graces = await shortenGrace(operator);
+    const graces = await shortenGrace(operator, GRACE_SECONDS);
     let forgottenEarly = 0;
     try {
       await Promise.all(awake.map(forgetHints));
@@ -201,28 +199,6 @@ async function readEnd(
     },
   );
   return findings.map((finding) => ({ ...finding, what: `${finding.what} (${when})` }));
-}
-
-/** From now on tombstones are purged as soon as they may be. */
-async function shortenGrace(operator: Operator) {
-  const before: { readonly table: string; readonly seconds: number }[] = [];
-  for (const table of TABLES) {
-    const [row] = await operator.execute(
-      'SELECT gc_grace_seconds FROM system_schema.tables WHERE keyspace_name = ? AND table_name = ?',
-      table.split('.'),
-    );
-    before.push({ table, seconds: Number(row?.['gc_grace_seconds']) });
-  }
-  const set = async (table: string, seconds: number) => {
-    await operator.execute(`ALTER TABLE ${table} WITH gc_grace_seconds = ${seconds}`);
-  };
-  for (const { table } of before) await set(table, GRACE_SECONDS);
-  return {
-    before,
-    restore: async () => {
-      for (const { table, seconds } of before) await set(table, seconds);
-    },
-  };
 }
 
 /** Rows that a naive store would delete. */

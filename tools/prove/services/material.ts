@@ -6,7 +6,7 @@ import { lastMailOf, mailsOf, type ReceivedMail } from './mailbox.ts';
 import type { Services } from './services.ts';
 
 export const PASSWORD = 'a password for the proof';
-const NEXT_PASSWORD = 'another password for the proof';
+export const NEXT_PASSWORD = 'another password for the proof';
 const ERRNO_WRONG_PASSWORD = 103;
 const ERRNO_INVALID_TOKEN = 110;
 const ERRNO_LOCKED = 121;
@@ -99,18 +99,18 @@ export async function makeMaterial(
   };
 }
 
-async function makeAccount(client: AccountsClient, email: string): Promise<Account> {
+export async function makeAccount(client: AccountsClient, email: string): Promise<Account> {
   const { uid, sessionToken } = await retryAccountRequest(client, { email, password: PASSWORD, preVerified: true });
   return { email, uid, sessionToken };
 }
 
-async function makeUnverified({ mailUrl }: Pick<Services, 'mailUrl'>, client: AccountsClient, email: string) {
+export async function makeUnverified({ mailUrl }: Pick<Services, 'mailUrl'>, client: AccountsClient, email: string) {
   const { uid, sessionToken } = await retryAccountRequest(client, { email, password: PASSWORD });
   const mail = await mailThatNames(uid, { mailUrl, email });
   return { email, uid, sessionToken, code: mail.headers['x-verify-code'] ?? '' };
 }
 
-async function mailForgotten({ mailUrl }: Pick<Services, 'mailUrl'>, client: AccountsClient, email: string) {
+export async function mailForgotten({ mailUrl }: Pick<Services, 'mailUrl'>, client: AccountsClient, email: string) {
   const { passwordForgotToken } = await retryRequest(() => client.sendForgotCode(email));
   const mail = await mailThatNames(passwordForgotToken, { mailUrl, email });
   return { forgotToken: passwordForgotToken, code: mail.headers['x-recovery-code'] ?? '' };

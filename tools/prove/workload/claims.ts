@@ -1,7 +1,7 @@
 /** Creates that race for one e-mail from every region, some over accounts that are being verified. */
 
+import { eachOf } from '../../../app/platform/each-of.ts';
 import type { Operation } from '../history/history.ts';
-import { eachOf } from './bounded.ts';
 import { createRecorder } from './recorder.ts';
 import { createAccount, deleteAccount, type Person, readAccount, verify } from './steps.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';

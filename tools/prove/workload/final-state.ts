@@ -1,5 +1,6 @@
 /** Reading the end of a history: every account and every token of it, in every region. */
 
+import { eachOf } from '../../../app/platform/each-of.ts';
 import type {
   FinalAccount,
   FinalState,
@@ -8,7 +9,6 @@ import type {
   SessionCreation,
   TokenCreation,
 } from '../history/history.ts';
-import { eachOf } from './bounded.ts';
 import { opens, seenOf } from './passwords.ts';
 import { type AccountReading, isSessionUsable, isTokenUsable } from './steps.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';

@@ -1,8 +1,8 @@
 /** Lives of accounts: people who create, verify, change passwords, come and go, each in whichever region, several at once on one account. */
 
+import { eachOf } from '../../../app/platform/each-of.ts';
 import type { OneTimeTokenKind, SealedAccountRecord } from '../../../app/storage/records.ts';
 import type { Operation } from '../history/history.ts';
-import { eachOf } from './bounded.ts';
 import { createRecorder } from './recorder.ts';
 import {
   createAccount,

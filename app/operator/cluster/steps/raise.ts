@@ -57,6 +57,8 @@ async function admit(
   const state = await hosts.admit(node, isNew ? 'new' : undefined).catch((cause: unknown) => {
     throw new Error(`${node.name}: ${explain(cause)}`, { cause });
   });
+  if (state === 'restored')
+    throw new ClusterRefused(`the volume of ${node.name} was made of a backup: picl-idp ring restore lets it start`);
   if (state !== 'empty') return;
   throw new ClusterRefused(
     `the ring has rows, and the volume of ${node.name} has none: picl-idp ring replace has it take them from the others`,

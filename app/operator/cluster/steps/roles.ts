@@ -74,6 +74,13 @@ export function rightsStep({ sessions, logins }: Parts): Step {
   };
 }
 
+/** Closes the ring to services, until `rightsStep` opens it again. */
+export async function revokeRights(session: Pick<RingSession, 'change'>, logins: RingLogins): Promise<void> {
+  for (const role of SERVICE_ROLES)
+    for (const keyspace of KEYSPACES)
+      await session.change(`REVOKE ALL PERMISSIONS ON KEYSPACE ${keyspace} FROM ${logins[role].username}`);
+}
+
 interface Right {
   readonly permission: string;
   /** As Cassandra lists it, for example `<keyspace picl>`. */

@@ -1,13 +1,13 @@
 /** Runs work on many items, a bounded number of them at once. */
 
 export async function eachOf<Item>(
-  items: Iterable<Item>,
+  items: Iterable<Item> | AsyncIterable<Item>,
   { atOnce }: { atOnce: number },
   work: (item: Item) => Promise<void>,
 ): Promise<void> {
-  const iterator = items[Symbol.iterator]();
+  const iterator = Symbol.iterator in items ? items[Symbol.iterator]() : items[Symbol.asyncIterator]();
   const worker = async () => {
-    for (let next = iterator.next(); next.done !== true; next = iterator.next()) await work(next.value);
+    for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) await work(next.value);
   };
   await Promise.all(Array.from({ length: atOnce }, worker));
 }

@@ -1,0 +1,57 @@
+/** How far a restore is on a ring node. The volumes say it, since there may be no ring that could. */
+
+import { join } from 'node:path';
+import * as z from 'zod';
+import { readOrigin } from '../../machine/origin.ts';
+import { readIfThere, writeConfiguration } from '../configuration/files.ts';
+import { forgetJoinMode, isRestore, readJoinMode } from '../configuration/joining.ts';
+import { awaitsRestore } from '../configuration/restored.ts';
+import { isMounted, lastMemberAt } from '../configuration/volume.ts';
+import { foldersOf, nodeCommand } from './node-command.ts';
+
+const RESTORED_FILE = 'ring-restored';
+
+export const RESTORE_COMMANDS = {
+  'restore-look': nodeCommand({
+    description: 'Says which backup the volume was made of, and how far its restore is. Needs no Cassandra.',
+    parameters: z.strictObject({}),
+    answer: z.object({
+      /** Null for a volume that began empty. */
+      backup: z.string().nullable(),
+      /** `waits` for its admission, then is in a mode; `none` before and after. */
+      stage: z.enum(['no volume', 'none', 'waits', 'restore-node', 'restore-ring']),
+      /** When the node of the volume was last a member of its ring with all its rows, in ms; 0 for never. */
+      memberAt: z.number(),
+      /** When the last restore of the whole ring ended, in ms; 0 for never. */
+      ringRestoredAt: z.number(),
+    }),
+    run: async (node) => {
+      const data = node.folders?.data;
+      if (data === undefined || (node.config?.RING_NODE_VOLUME === 'mounted' && !(await isMounted(data))))
+        return { backup: null, stage: 'no volume' as const, memberAt: 0, ringRestoredAt: 0 };
+      return {
+        backup: (await readOrigin(data))?.snapshotId ?? null,
+        stage: await stageOf(data),
+        memberAt: await lastMemberAt(data),
+        ringRestoredAt: Number((await readIfThere(join(data, RESTORED_FILE))) ?? 0),
+      };
+    },
+  }),
+  'restore-end': nodeCommand({
+    description: 'Notes that the restore of the whole ring has ended.',
+    parameters: z.strictObject({}),
+    answer: z.object({}),
+    run: async (node) => {
+      const { data } = foldersOf(node);
+      await writeConfiguration(data, [{ name: RESTORED_FILE, text: String(Date.now()) }]);
+      await forgetJoinMode(data);
+      return {};
+    },
+  }),
+};
+
+async function stageOf(dataFolder: string) {
+  if (await awaitsRestore(dataFolder)) return 'waits' as const;
+  const mode = await readJoinMode(dataFolder);
+  return isRestore(mode) ? mode : ('none' as const);
+}

@@ -1,0 +1,83 @@
+/** Which backups of the nodes belong together. AWS Backup takes those of a night one by one, within an hour. */
+
+import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
+import { type RingPlan, servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
+import type { Backup, Backups } from '../../cluster/target.ts';
+
+export interface BackupSet {
+  /** The time of the first one, such as `2026-12-24T09:12:07Z`. */
+  readonly name: string;
+  /** The same in ms. */
+  readonly at: number;
+  /** The time of the last one, as text: what was written until then may be in the set. */
+  readonly until: string;
+  /** Nodes that have older backups, and none in the set. */
+  readonly failed: readonly string[];
+  /** By the names of the nodes. */
+  readonly backups: ReadonlyMap<string, Backup>;
+}
+
+const APART_MS_MAX = 2 * 3_600_000;
+
+/** Oldest first. A set has each node's backup that is nearest to its time, so that one taken by hand splits no night. */
+export function backupSets(backups: Backups): readonly BackupSet[] {
+  const all = [...backups].flatMap(([node, own]) => own.map(({ at }) => ({ node, at })));
+  const begun: { readonly at: number; readonly nodes: Set<string> }[] = [];
+  for (const { node, at } of all.sort((one, other) => one.at - other.at)) {
+    const last = begun.at(-1);
+    if (last === undefined || last.nodes.has(node) || at - last.at > APART_MS_MAX)
+      begun.push({ at, nodes: new Set([node]) });
+    else last.nodes.add(node);
+  }
+  return begun.map(({ at }) => {
+    const apart = (backup: Backup) => Math.abs(backup.at - at);
+    const nearest = [...backups].flatMap(([node, own]) => {
+      const [backup] = own.toSorted((one, other) => apart(one) - apart(other));
+      return backup !== undefined && apart(backup) <= APART_MS_MAX ? [[node, backup] as const] : [];
+    });
+    const chosen = new Map(nearest);
+    const failed = [...backups]
+      .filter(([node, own]) => !chosen.has(node) && own.some((one) => one.at < at))
+      .map(([node]) => node);
+    const until = timeText(Math.max(...nearest.map(([, backup]) => backup.at)));
+    return { name: timeText(at), at, until, failed, backups: chosen };
+  });
+}
+
+/** To the second. */
+export function timeText(ms: number): string {
+  return new Date(ms).toISOString().replace(/\.\d+/, '');
+}
+
+/** @param typed a set's name, or as much of its beginning as tells it from the others. @throws ClusterRefused that lists them. */
+export function setNamed(sets: readonly BackupSet[], typed: string): BackupSet {
+  const begin = typed.trim().toUpperCase().replace(' ', 'T');
+  const found = sets.filter(({ name }) => begin !== '' && name.startsWith(begin));
+  if (found[0] !== undefined && found.length === 1) return found[0];
+  const allowed = (found.length > 1 ? found : sets).map(({ name }) => name).join(', ');
+  throw new ClusterRefused(`--backup: got "${typed}", allowed: ${allowed || 'nothing, the ring has no backup'}`);
+}
+
+/**
+ * A write is with a majority of its region's racks.
+ * @param nodes.without members of that time that have no backup.
+ * @throws ClusterRefused unless a majority of the racks of each region is whole.
+ */
+export function requireEnough(
+  plan: RingPlan,
+  nodes: { readonly backedUp: readonly string[]; readonly without: readonly string[] },
+): void {
+  for (const region of servingRegions(plan)) {
+    const own = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
+    const racks = [...Map.groupBy(own, ({ rack }) => rack).values()].map((rack) => rack.map(({ name }) => name));
+    const broken = racks.filter(
+      (rack) =>
+        rack.some((name) => nodes.without.includes(name)) || !rack.some((name) => nodes.backedUp.includes(name)),
+    );
+    if (2 * broken.length < racks.length) continue;
+    const without = broken.flat().filter((name) => !nodes.backedUp.includes(name));
+    throw new ClusterRefused(
+      `there is no backup of ${without.join(', ')} from then, and ${region} cannot do without so many: take another time`,
+    );
+  }
+}

@@ -1,0 +1,97 @@
+/** The journals of a ring's regions: whether they are written, and the last events, which dbwriters had no time to write. */
+
+import { explain } from '../../../app/operator/explain.ts';
+import { textOf } from '../../../app/storage/cassandra/columns.ts';
+import { createEventFeed } from '../../../app/storage/cassandra/events.ts';
+import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
+import { entriesOf } from '../../../app/storage/journal/entries.ts';
+import { JOURNAL_READER, openJournal } from '../../../app/storage/journal/journal.ts';
+import { JOURNAL_DAYS } from '../../../lib/names.ts';
+import type { RingTarget } from '../../cluster/target.ts';
+import type { Need } from '../status/needs.ts';
+import { withStore } from './operator-store.ts';
+
+const DAY_MS = 86_400_000;
+/** Dbwriters write every five minutes at least. */
+const SILENT_MS_MAX = 3_600_000;
+/** They catch up from the feed, which has a month. */
+const CAUGHT_UP_MS_MAX = 28 * DAY_MS;
+const EVENTS_AT_ONCE = 500;
+
+interface Summary {
+  /** Of its last entry, in ms. */
+  until: number;
+  deletions: number;
+  passwords: number;
+}
+
+/** What a journal has from a moment on, in ms. @returns undefined when it lacks the beginning of that. */
+export async function readSummary(
+  place: string,
+  { from, now }: { readonly from: number; readonly now: number },
+): Promise<Summary | undefined> {
+  if (now - from > (JOURNAL_DAYS - 1) * DAY_MS) return undefined;
+  const since = from - SILENT_MS_MAX;
+  const summary = { until: 0, deletions: 0, passwords: 0 };
+  let isWhole = false;
+  for await (const entry of openJournal(place).read(since)) {
+    const { kind, at } = entry;
+    isWhole ||= kind === 'heartbeat' && at >= since && at - from <= CAUGHT_UP_MS_MAX;
+    summary.until = Math.max(summary.until, at);
+    if (at >= from && kind === 'delete') summary.deletions += 1;
+    if (at >= from && 'generation' in entry) summary.passwords += 1;
+  }
+  return isWhole ? summary : undefined;
+}
+
+/** Regions whose journal would be missed by a restore. */
+export async function silentJournals(
+  { journals }: Pick<RingTarget, 'journals'>,
+  now: number,
+): Promise<readonly Need[]> {
+  const needs: Need[] = [];
+  for (const [region, place] of journals) {
+    const what = await readSummary(place, { from: now, now }).then(
+      (summary) => (summary === undefined ? 'has not written its journal for an hour' : undefined),
+      (error: unknown) => `has a journal that cannot be read: ${explain(error)}`,
+    );
+    if (what !== undefined) needs.push({ node: region, what, remedy: 'docs/ring-restore.md, The journal' });
+  }
+  return needs;
+}
+
+/** Adds to each journal what its region's feed has beyond it. @throws StoreUnavailable; Error when some may be missing. */
+export async function completeJournals(target: RingTarget): Promise<void> {
+  // First what one region can say, so that it is saved though another one does not answer.
+  for (const reading of [(client: RingClient) => client, strictly])
+    for (const [region, place] of target.journals)
+      await withStore(target, region, (_store, client) => copyFeed(reading(client), { region, place }));
+}
+
+async function copyFeed(
+  client: RingClient,
+  { region, place }: { readonly region: string; readonly place: string },
+): Promise<void> {
+  const journal = openJournal(place);
+  const feed = createEventFeed({ client, region, now: Date.now, stepMsMax: 0 });
+  const [reader] = await client.read(STATEMENTS.readFeedReader, { region, reader: JOURNAL_READER });
+  let cursor = textOf(reader, 'cursor') || undefined;
+  do {
+    const events = await feed.after(cursor, EVENTS_AT_ONCE);
+    await journal.append(entriesOf(events));
+    cursor = events.at(-1)?.cursor;
+  } while (cursor !== undefined);
+}
+
+/** Asks every region for events. A feed ends without a word where the store is unavailable, so that is another error here. */
+function strictly(client: RingClient): RingClient {
+  const fail = (cause: unknown) => Promise.reject(new Error('the feed cannot be read to its end', { cause }));
+  const everywhere: readonly string[] = [STATEMENTS.eventHoursFrom, STATEMENTS.eventsAfter];
+  return {
+    ...client,
+    read: (cql, values, options) =>
+      client.read(cql, values, everywhere.includes(cql) ? { confirmed: 'each-quorum' } : options).catch(fail),
+    write: (cql, values) => client.write(cql, values).catch(fail),
+  };
+}

@@ -1,0 +1,67 @@
+/** Puts one node back to its backup, in a ring that goes on. It has forgotten what it promised since, so it is repaired before anybody asks it. */
+
+import { AWAY_DAYS_MAX } from '../../../app/cassandra-node/configuration/volume.ts';
+import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
+import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
+import type { Backup } from '../../cluster/target.ts';
+import { repairAll, repairNode } from '../repair/steps.ts';
+import { requireOthers } from '../require-well.ts';
+import { awaitStep } from '../steps.ts';
+import { faultsOf, statusAtStart } from '../survey.ts';
+import type { NodeWorkParts } from '../work-on-ring.ts';
+import { giveVolume, isAt, reachMachine, refuseHalfRestored } from './volumes.ts';
+
+const DAY_MS = 86_400_000;
+
+/**
+ * Goes on after a stop, from what the turn and the node's volume say.
+ * @throws ClusterRefused when another node is not well, or the backup would bring back what is gone; GateClosed after a timeout.
+ */
+export async function restoreNode(backup: Backup, parts: NodeWorkParts): Promise<void> {
+  const { plan, node, hosts, turn } = parts;
+  const { name } = node;
+  const others = plan.nodes.filter((one) => one !== node);
+  await requireOthers(others, { ...parts, name });
+  const repaired = `ring restore ${name} of ${backup.id}: is repaired`;
+  if (turn?.left !== repaired) {
+    await refuseHalfRestored(hosts, others);
+    await refuseStale(backup.at, others, parts);
+    await turn?.begin(`ring restore ${name}`);
+    const volume = await reachMachine(node, parts);
+    // One that joined a moment ago still has its mode.
+    const isAside = isAt(volume, backup, 'restore-node') && (await faultsOf(hosts, [node])) !== undefined;
+    if (!isAside) {
+      if (!isAt(volume, backup, 'waits')) await giveVolume(node, backup, parts);
+      // The volume of a node that is down is backed up each night all the same.
+      await refuseStale((await hosts.ask(node, 'restore-look')).memberAt, others, parts);
+      await repairAll(parts, [node]);
+      await hosts.admit(node, 'restore-node');
+    }
+    await awaitStep(`${name} starts aside`, parts, async () => {
+      const { live, schemaVersions } = await statusAtStart(hosts, node);
+      if (!others.every(({ address }) => live.includes(address))) return 'it does not see all others';
+      return Object.keys(schemaVersions).length === 1 ? undefined : 'it has the schema of its backup';
+    });
+    await repairNode(`${name} gets what was written since its backup`, node, parts);
+    await turn?.begin(repaired);
+  }
+  await awaitStep(`${name} joins`, parts, async () => {
+    await hosts.ask(node, 'join');
+    return faultsOf(hosts, plan.nodes);
+  });
+  await repairNode(`${name} gets what was written meanwhile`, node, parts);
+}
+
+/** A repair gives all others what the node has and they have not. @param at of its rows, in ms. */
+async function refuseStale(at: number, others: readonly PlannedNode[], { hosts, clock }: NodeWorkParts): Promise<void> {
+  const instead = 'take a newer one, or picl-idp ring replace --new-volume, which needs none';
+  if (clock.now() - at > AWAY_DAYS_MAX * DAY_MS)
+    throw new ClusterRefused(
+      `the backup is not of a member of the last ${AWAY_DAYS_MAX} days, and may have rows whose deletion the ring has forgotten: ${instead}`,
+    );
+  const volumes = await Promise.all(others.map((other) => hosts.ask(other, 'restore-look')));
+  if (volumes.some(({ ringRestoredAt }) => ringRestoredAt > at))
+    throw new ClusterRefused(
+      `the whole ring was restored after this backup, which has the sessions that ended then: ${instead}`,
+    );
+}

@@ -1,0 +1,41 @@
+/** The store as dbwriters have it, over the operator's one connection: for a ring that is closed to them. It opens nothing that is sealed. */
+
+import { connectAsOperator } from '../../../app/operator/cluster/ring-session.ts';
+import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
+import { createRingClient, type RingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
+import type { RingTarget } from '../../cluster/target.ts';
+
+const REQUESTS_MAX = 1024;
+/** Through a tunnel, from anywhere. */
+const REQUEST_MS_MAX = 15_000;
+
+/** @param region whose feed the store reads. @throws LoginRefused, StoreUnavailable */
+export async function withStore<Result>(
+  target: RingTarget,
+  region: string,
+  use: (store: ReturnType<typeof createCassandraStore>, client: RingClient) => Promise<Result>,
+): Promise<Result> {
+  const connection = await connectAsOperator(target.contact, await target.login('operator'));
+  const client = createRingClient({
+    driver: { client: connection.client, nodes: () => [], dataCentres: () => [], shutdown: connection.close },
+    dataCentre: region,
+    roleSecret: 'ring-role/operator',
+    requestsMax: REQUESTS_MAX,
+    requestMsMax: REQUEST_MS_MAX,
+    timestamp: createMicrosecondClock({ now: Date.now }),
+    report: () => undefined,
+  });
+  const store = createCassandraStore({
+    client,
+    confirmations: {
+      rows: (cql, keys) => client.read(cql, keys, { confirmed: 'each-quorum' }),
+      claims: (cql, keys) => client.read(cql, keys, { confirmed: 'serial' }),
+    },
+    region,
+    now: Date.now,
+    // It makes no token.
+    sessionIdleMs: 0,
+  });
+  return use(store, client).finally(() => store.close());
+}

@@ -1,0 +1,77 @@
+/** The volumes of ring nodes during a restore: they say how far it is. */
+
+import type { NodeAnswer } from '../../../app/cassandra-node/commands/table.ts';
+import { ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
+import { CommandUnknown, type RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
+import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
+import type { Backup } from '../../cluster/target.ts';
+import { MACHINE_MS_MAX, type StepParts, takeStep } from '../steps.ts';
+
+export type RestoreState = NodeAnswer<'restore-look'>;
+
+/** Raises the machine of a node that has none. @throws ClusterRefused for a release that would start on a backup unasked. */
+export async function reachMachine(node: PlannedNode, { hosts, clock, onProgress }: StepParts): Promise<RestoreState> {
+  const step = `a look at the volume of ${node.name}`;
+  const onWaiting = (detail: string) => onProgress({ step, state: 'waiting', detail });
+  await gate({ what: step, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
+    await hosts.ask(node, 'restore-look').catch(async (error: unknown) => {
+      if (error instanceof CommandUnknown)
+        throw new ClusterRefused(
+          `the release of ${node.name} would serve from a backup at once: deploy a ring image of these sources, and end its machine`,
+        );
+      await hosts.raise(node);
+      throw error;
+    });
+    return undefined;
+  });
+  return hosts.ask(node, 'restore-look');
+}
+
+/** Resolves when the node's former Cassandra is gone, and its next one waits to be admitted. @param backup undefined: an empty volume. */
+export function giveVolume(node: PlannedNode, backup: Backup | undefined, parts: StepParts): Promise<void> {
+  const { hosts, clock } = parts;
+  const what = `${node.name} gets ${backup === undefined ? 'an empty volume' : `a volume of backup ${backup.id}`}`;
+  return takeStep(what, parts, async (onWaiting) => {
+    // The next machine may be of an older release than this one: that must show before it has a backup.
+    if (!(await hosts.machine(node)).isCurrent) {
+      await hosts.renew(node);
+      await gate({ what, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () =>
+        (await hosts.machine(node)).isCurrent ? undefined : 'its former machine ends',
+      );
+      await reachMachine(node, parts);
+    }
+    await hosts.newVolume(node, backup?.id);
+    await gate({ what, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
+      const isThere =
+        backup === undefined
+          ? (await hosts.admit(node)) === 'empty'
+          : isAt(await hosts.ask(node, 'restore-look'), backup, 'waits');
+      return isThere ? undefined : 'its machine does not have it yet';
+    });
+  });
+}
+
+/** Whether a volume was made of a backup, and is at one of some stages. */
+export function isAt(
+  volume: RestoreState,
+  backup: Backup | undefined,
+  ...stages: readonly RestoreState['stage'][]
+): boolean {
+  return volume.backup === backup?.id && stages.includes(volume.stage);
+}
+
+/** @throws ClusterRefused while the ring has sessions and passwords of a backup; Error when a node does not say. */
+export async function refuseHalfRestored(hosts: Pick<RingHosts, 'ask'>, nodes: readonly PlannedNode[]): Promise<void> {
+  const stageOf = (node: PlannedNode) =>
+    hosts.ask(node, 'restore-look').then(
+      ({ stage }) => stage,
+      (error: unknown) => {
+        if (error instanceof CommandUnknown) return 'none';
+        throw error;
+      },
+    );
+  if (!(await Promise.all(nodes.map(stageOf))).includes('restore-ring')) return;
+  throw new ClusterRefused(
+    'the ring is half restored, and closed to services since it has what was ended after its backup: picl-idp ring restore goes on',
+  );
+}

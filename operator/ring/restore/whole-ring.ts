@@ -1,0 +1,107 @@
+/** Puts all nodes back to one set of backups. No node of before ever meets a restored one: it would hand on what is to be undone. */
+
+import { AWAY_DAYS_MAX } from '../../../app/cassandra-node/configuration/volume.ts';
+import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
+import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
+import { joinNode } from '../join-node.ts';
+import { awaitStep } from '../steps.ts';
+import { faultsOf, statusAtStart } from '../survey.ts';
+import type { RingParts } from '../work-on-ring.ts';
+import { type BackupSet, requireEnough } from './backup-sets.ts';
+import { giveVolume, isAt, reachMachine } from './volumes.ts';
+
+export interface RestoreParts extends RingParts {
+  /** Of the ring of before, while it stands. */
+  readonly close: () => Promise<void>;
+  /** Of the restored ring, when all its nodes are there. */
+  readonly open: (plan: RingPlan) => Promise<void>;
+}
+
+/**
+ * Goes on after a stop, from what the volumes say.
+ * @throws ClusterRefused for nodes that cannot be restored; GateClosed after a timeout.
+ */
+export async function restoreRing(set: Pick<BackupSet, 'at' | 'backups'>, parts: RestoreParts): Promise<void> {
+  const { plan, hosts, onProgress } = parts;
+  await giveVolumes(set.backups, parts);
+  const restored = await keepMembers(set, parts);
+  await Promise.all(restored.map((node) => hosts.admit(node, 'restore-ring')));
+  await awaitStep('the restored nodes start, closed to services', parts, async () => {
+    for (const node of restored)
+      await statusAtStart(hosts, node).catch((cause: unknown) => Promise.reject(new Error(node.name, { cause })));
+    return faultsOf(hosts, restored);
+  });
+  const nodes = await membersOf(restored, parts);
+  const empty = nodes.filter((node) => !restored.includes(node));
+  requireEnough(plan, { backedUp: restored.map(({ name }) => name), without: empty.map(({ name }) => name) });
+  const together = [...restored];
+  for (const node of empty) {
+    together.push(node);
+    await joinNode(node, parts, { mode: 'replace', together, mayHaveJoined: true });
+  }
+  const dataCentres = plan.dataCentres.filter(({ name }) => nodes.some(({ dataCentre }) => dataCentre === name));
+  await parts.open({ ...plan, dataCentres, nodes });
+  await Promise.all(nodes.map((node) => hosts.ask(node, 'restore-end')));
+  for (const { name } of plan.nodes.filter((node) => !nodes.includes(node)))
+    onProgress({
+      step: name,
+      state: 'warning',
+      detail: 'it came after the backup: picl-idp ring add brings it in again',
+    });
+}
+
+async function giveVolumes(backups: BackupSet['backups'], parts: RestoreParts): Promise<void> {
+  const seen = await Promise.all(
+    parts.plan.nodes.map(async (node) => ({
+      node,
+      backup: backups.get(node.name),
+      volume: await reachMachine(node, parts),
+    })),
+  );
+  const isElsewhere = seen.some(
+    ({ volume, backup }) => volume.stage === 'restore-ring' && volume.backup !== backup?.id,
+  );
+  // The first node is admitted only when all have their volumes.
+  const hasStarted = !isElsewhere && seen.some(({ volume }) => volume.stage === 'restore-ring');
+  const standing = seen.filter(({ volume }) => volume.stage !== 'waits' && volume.stage !== 'no volume');
+  const mayServe = parts.plan.dataCentres.some(
+    ({ name, holds, replicationFactor }) =>
+      holds === 'everything' && 2 * standing.filter(({ node }) => node.dataCentre === name).length > replicationFactor,
+  );
+  // Else a run before has closed it, and nothing of it is left to ask.
+  if (!hasStarted && (mayServe || !seen.some(({ volume }) => volume.stage === 'waits'))) await parts.close();
+  const lacking = seen.filter(({ volume, backup }) =>
+    hasStarted ? backup !== undefined && volume.backup !== backup.id : !isAt(volume, backup, 'waits'),
+  );
+  await Promise.all(lacking.map(({ node, backup }) => giveVolume(node, backup, parts)));
+}
+
+/**
+ * Volumes are backed up also while they are empty, are being filled, or their nodes have been down for weeks. Such nodes begin empty.
+ * @returns the others that have a backup.
+ */
+async function keepMembers(
+  { at, backups }: Pick<BackupSet, 'at' | 'backups'>,
+  parts: RingParts,
+): Promise<readonly PlannedNode[]> {
+  const nodes = parts.plan.nodes.filter(({ name }) => backups.has(name));
+  const times = await Promise.all(nodes.map(async (node) => (await parts.hosts.ask(node, 'restore-look')).memberAt));
+  const oldest = Math.max(1, Math.min(at, Math.max(...times)) - AWAY_DAYS_MAX * 86_400_000);
+  const stale = nodes.filter((_, index) => (times[index] ?? 0) < oldest);
+  await Promise.all(stale.map((node) => giveVolume(node, undefined, parts)));
+  return nodes.filter((node) => !stale.includes(node));
+}
+
+/** The planned nodes that the ring had at the time of its backups. @throws ClusterRefused when it had others. */
+async function membersOf(
+  restored: readonly PlannedNode[],
+  { plan, hosts }: RingParts,
+): Promise<readonly PlannedNode[]> {
+  const statuses = await Promise.all(restored.map((node) => hosts.ask(node, 'status')));
+  const members = new Set(statuses.flatMap((status) => status.members));
+  const strangers = [...members].filter((member) => !plan.nodes.some(({ address }) => address === member));
+  if (strangers.length === 0) return plan.nodes.filter(({ address }) => members.has(address));
+  throw new ClusterRefused(
+    `the ring of the backup had nodes at ${strangers.join(', ')}: plan them in regions/ as they were, deploy, and run this again`,
+  );
+}

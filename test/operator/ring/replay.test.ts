@@ -1,0 +1,60 @@
+/** What the journal says of a restored account is done to it: in any order, and however often. */
+
+import { beforeEach, expect, test } from '@jest/globals';
+import type { JournalEntry } from '../../../app/storage/journal/entries.ts';
+import { replayEntry } from '../../../operator/ring/restore/replay.ts';
+import { memoryRing, storeOver } from '../../storage/cassandra/ring-store.ts';
+import { accountOf, BIRTH, freshRecords } from '../../storage/records.ts';
+
+beforeEach(freshRecords);
+
+async function replayed(...entries: readonly object[]) {
+  const { store } = storeOver(memoryRing());
+  const before = accountOf(1);
+  const user = { service: 'sync-1.5', email: `${before.uid}@host` };
+  await store.createAccount(before, { replacesUid: undefined, events: [] });
+  await store.addNode(user.service, { node: 'https://n.example', capacity: 10 });
+  await store.assignUser(user, {
+    seen: undefined,
+    claims: { generation: BigInt(BIRTH), keysChangedAt: 1n, clientState: 'aa' },
+  });
+  const did = [];
+  for (const entry of entries)
+    did.push(
+      await replayEntry({ uid: before.uid, at: BIRTH, ...entry } as JournalEntry, {
+        store,
+        accountsHost: 'host',
+        now: Date.now,
+      }),
+    );
+  const account = await store.sealedAccountByUid(before.uid, { clientAddress: 'test' });
+  return { did, before, account, leastAtServices: (await store.findUser(user)).user?.generation };
+}
+
+test('a password that was replaced since is dead, its keys stay, and token servers refuse what it had signed', async () => {
+  const { did, before, account, leastAtServices } = await replayed(
+    { kind: 'reset', generation: BIRTH + 9 },
+    { kind: 'passwordChange', generation: BIRTH + 5 },
+  );
+  expect(did).toEqual(['mustReset', undefined]);
+  expect(account).toEqual({ ...before, authSalt: 'f'.repeat(64) });
+  expect(leastAtServices).toBe(BigInt(BIRTH + 8));
+});
+
+test('the password that the backup has stays, and so does an account whose neighbour left', async () => {
+  const { before, account } = await replayed(
+    { kind: 'reset', generation: BIRTH },
+    { kind: 'delete', uid: 'cd'.repeat(16) },
+  );
+  expect(account).toEqual(before);
+});
+
+test('an account that was deleted since is gone, at token servers too, whatever comes after', async () =>
+  expect(await replayed({ kind: 'delete' }, { kind: 'verified' }, { kind: 'delete' })).toMatchObject({
+    did: ['deleted', undefined, undefined],
+    account: undefined,
+    leastAtServices: 2n ** 63n - 1n,
+  }));
+
+test('an address that was verified since stays so', async () =>
+  expect(await replayed({ kind: 'verified' })).toMatchObject({ did: ['verified'], account: { verified: true } }));

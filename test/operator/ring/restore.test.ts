@@ -1,0 +1,169 @@
+/** A restore is stopped at any of its steps, and goes on; no node of before ever meets a restored one. */
+
+import { expect, test } from '@jest/globals';
+import { CommandUnknown, type RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
+import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
+import { MIGRATIONS } from '../../../app/storage/cassandra/migrations/list.ts';
+import { CREDENTIAL_TABLES } from '../../../operator/ring/restore/closed-ring.ts';
+import { restoreNode } from '../../../operator/ring/restore/one-node.ts';
+import { type RestoreState, refuseHalfRestored } from '../../../operator/ring/restore/volumes.ts';
+import { restoreRing } from '../../../operator/ring/restore/whole-ring.ts';
+import type { NodeWorkParts } from '../../../operator/ring/work-on-ring.ts';
+import { hostsThatAnswer } from '../support/ring-hosts.ts';
+import { PLAN, simulateRing } from './simulated-ring.ts';
+
+const DAY_MS = 86_400_000;
+type Volume = RestoreState & { rows: string };
+
+function simulateVolumes({ members = PLAN.nodes.map(({ address }) => address) } = {}) {
+  const ring = simulateRing();
+  const volumes: Volume[] = PLAN.nodes.map(() => ({
+    backup: null,
+    stage: 'none',
+    ringRestoredAt: 0,
+    memberAt: 20 * DAY_MS,
+    rows: 'of before',
+  }));
+  const of = (node: PlannedNode) => volumes[PLAN.nodes.indexOf(node)] as Volume;
+  const running = () =>
+    new Set(volumes.filter(({ stage, rows }) => stage !== 'waits' && rows !== '').map(({ rows }) => rows));
+  const did: string[] = [];
+  let stopAt = Number.POSITIVE_INFINITY;
+  const does = (what: string) => {
+    if (did.length >= stopAt) throw new Error('stopped');
+    did.push(what);
+  };
+  const admit: RingHosts['admit'] = async (node, mode) => {
+    const volume = of(node);
+    if (volume.stage !== 'waits' && volume.rows !== '') return 'has-rows';
+    if (mode === undefined) return volume.rows === '' ? 'empty' : 'restored';
+    does(`${mode} ${node.name}`);
+    Object.assign(volume, mode === 'replace' ? { rows: [...running()][0] } : { stage: mode });
+    if (running().size > 1) did.push('MIXED');
+    return 'admitted';
+  };
+  const hosts = hostsThatAnswer(
+    {
+      status: async (node) => ({ ...(await ring.hosts.ask(node, 'status')), members }),
+      overview: (node) => ring.hosts.ask(node, 'overview'),
+      'restore-look': async (node) => ({ ...of(node) }),
+      'restore-end': async (node) => {
+        does(`end ${node.name}`);
+        return Object.assign(of(node), { stage: 'none', ringRestoredAt: ring.clock.now() });
+      },
+    },
+    {
+      admit,
+      newVolume: async (node, backup) => {
+        does(`volume ${node.name}`);
+        Object.assign(of(node), { backup: backup ?? null, stage: backup ? 'waits' : 'none', rows: backup ?? '' });
+      },
+    },
+  );
+  const warnings: string[] = [];
+  const parts = {
+    plan: PLAN,
+    hosts,
+    clock: ring.clock,
+    onProgress: ({ step = '', state = '' }) => state === 'warning' && warnings.push(step),
+  };
+  const restore = (id: string, { deeds = Number.POSITIVE_INFINITY } = {}) => {
+    stopAt = did.length + deeds;
+    const backups = new Map(PLAN.nodes.slice(0, 4).map(({ name }) => [name, { id, at: 0 }]));
+    return restoreRing(
+      { at: 20 * DAY_MS, backups },
+      { ...parts, close: async () => does('close'), open: async ({ nodes }) => does(`open ${nodes.length}`) },
+    );
+  };
+  return { did, warnings, volumes, parts, restore };
+}
+
+const each = (what: string, count: number) => PLAN.nodes.slice(0, count).map(({ name }) => `${what} ${name}`);
+const WHOLE = [
+  'close',
+  ...each('volume', 5),
+  ...each('restore-ring', 4),
+  'replace ring-5',
+  'open 5',
+  ...each('end', 5),
+];
+
+test('all have their volumes before one starts, and the witness begins empty; the same night a second time is no less', async () => {
+  const { did, restore } = simulateVolumes();
+  await restore('monday');
+  await restore('monday');
+  expect(did).toEqual([...WHOLE, ...WHOLE]);
+});
+
+test.each(WHOLE.flatMap((step, deeds) => ['monday', 'sunday'].map((night) => ({ step, deeds, night }))))(
+  'monday, stopped before $step, and then $night: all nodes end with that night',
+  async ({ deeds, night }) => {
+    const { did, volumes, restore } = simulateVolumes();
+    await expect(restore('monday', { deeds })).rejects.toThrow('stopped');
+    await restore(night);
+    expect(did).not.toContain('MIXED');
+    expect(volumes).toMatchObject(Array(5).fill({ stage: 'none', rows: night }));
+    expect(did.slice(-6)).toEqual(WHOLE.slice(-6));
+  },
+);
+
+test('nobody else opens a ring that is half restored', async () => {
+  const { parts, restore } = simulateVolumes();
+  await refuseHalfRestored(parts.hosts, PLAN.nodes);
+  await expect(restore('monday', { deeds: WHOLE.indexOf('open 5') })).rejects.toThrow('stopped');
+  await expect(refuseHalfRestored(parts.hosts, PLAN.nodes)).rejects.toThrow('the ring is half restored');
+});
+
+test('a node that came after the backup stays out, and one that left since is asked for', async () => {
+  const then = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4'];
+  const { did, warnings, restore } = simulateVolumes({ members: then });
+  await restore('monday');
+  expect({ opened: did.at(-5), warnings }).toEqual({ opened: 'open 4', warnings: ['ring-5'] });
+  await expect(simulateVolumes({ members: [...then, '10.0.0.9'] }).restore('monday')).rejects.toThrow(
+    'had nodes at 10.0.0.9',
+  );
+});
+
+test('nodes of a release that would serve from a backup at once keep their volumes', async () => {
+  const { did, parts, restore } = simulateVolumes();
+  parts.hosts.ask = () => Promise.reject(new CommandUnknown('older'));
+  await expect(restore('monday')).rejects.toThrow('would serve from a backup at once');
+  expect(did).toEqual([]);
+});
+
+test.each([
+  [10, 'the backup is not of a member of the last 9 days'],
+  [1, 'the whole ring was restored after this backup'],
+])('one node does not go back by %i days to rows that the ring has given up', async (days, why) => {
+  const { did, parts, restore } = simulateVolumes();
+  await restore('monday');
+  const backup = { id: 'sunday', at: parts.clock.now() - days * DAY_MS };
+  await expect(restoreNode(backup, { ...parts, node: PLAN.nodes[1] } as unknown as NodeWorkParts)).rejects.toThrow(why);
+  expect(did).toEqual(WHOLE);
+});
+
+test.each([
+  ['was empty', 0],
+  ['had been down for ten days', 10 * DAY_MS],
+])('the backup of a node that %s is not started on', async (_how, memberAt) => {
+  const { did, volumes, restore } = simulateVolumes({ members: ['10.0.0.1', '10.0.0.2', '10.0.0.4'] });
+  Object.assign(volumes[2] ?? {}, { memberAt });
+  await restore('monday');
+  expect(did).not.toContain('restore-ring ring-3');
+  expect(volumes[2]).toMatchObject({ backup: null, rows: '' });
+});
+
+test('a ring that was opened, and not told that its restore has ended, is closed before the next one', async () => {
+  const { did, restore } = simulateVolumes();
+  await expect(restore('monday', { deeds: WHOLE.indexOf('end ring-1') })).rejects.toThrow('stopped');
+  await restore('sunday');
+  expect(did.slice(-WHOLE.length)).toEqual(WHOLE);
+});
+
+test('of each table somebody has decided whether it outlives a restore', () => {
+  const made = MIGRATIONS.flatMap(({ statements }) => statements).flatMap(
+    (cql) => /^CREATE TABLE IF NOT EXISTS picl\.(\w+)/.exec(cql)?.[1] ?? [],
+  );
+  const kept = 'account_emails limits events event_hours feed_readers fences nodes node_users left_data left_days';
+  expect(made.sort()).toEqual([...CREDENTIAL_TABLES, ...kept.split(' ')].sort());
+});

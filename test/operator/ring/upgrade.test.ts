@@ -1,0 +1,69 @@
+/** An upgrade begins with a way back, repairs nothing while versions are mixed, and rewrites files only when they are not. */
+
+import { expect, test } from '@jest/globals';
+import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
+import { refuseMixedMajors } from '../../../operator/cluster/one-major.ts';
+import { upgradeRing } from '../../../operator/ring/upgrade/upgrade.ts';
+import type { WorkParts } from '../../../operator/ring/work-on-ring.ts';
+import { hostsThatAnswer } from '../support/ring-hosts.ts';
+import { PLAN, simulateRing } from './simulated-ring.ts';
+
+async function upgrade({ done = '', forgotten = '', backupHours = 1 }) {
+  const ring = simulateRing();
+  for (const node of PLAN.nodes) ring.stateOf(node).isCurrent = [done, forgotten].includes(node.name);
+  const did = ring.renewed;
+  const status = async (node: PlannedNode) => ({
+    ...(await ring.hosts.ask(node, 'status')),
+    keyspaces: ['picl'],
+    releaseVersion: ring.stateOf(node).isCurrent && node.name !== forgotten ? '6.0.1' : '5.0.9',
+  });
+  const note =
+    <Answer>(what: string, answer: Answer) =>
+    async () => {
+      if (did.at(-1) !== what) did.push(what);
+      return answer;
+    };
+  const hosts = hostsThatAnswer(
+    {
+      status,
+      overview: async (node) => ({ ...(await ring.hosts.ask(node, 'overview')), status: await status(node) }),
+      'repair-begin': note('repair', { number: 0 }),
+      'repair-note': async () => ({}),
+      'upgrade-files': note('rewrite', { state: 'done' } as const),
+    },
+    { machine: ring.hosts.machine, renew: ring.hosts.renew },
+  );
+  const parts = { plan: PLAN, hosts, clock: ring.clock, onProgress: () => undefined } as unknown as WorkParts;
+  const backups = new Map([['ring-1', [{ id: 'one', at: ring.clock.now() - backupHours * 3_600_000 }]]]);
+  await upgradeRing(parts, backups).catch(({ message }: Error) => did.push(message));
+  return did;
+}
+
+test('the ring is repaired, the witness goes first, and files come last', async () =>
+  expect(await upgrade({})).toEqual(['repair', 'ring-5', 'ring-1', 'ring-3', 'ring-2', 'ring-4', 'rewrite']));
+
+test.each(['', 'ring-5'])('no node that serves goes without a fresh backup (tried before: %s)', async (done) =>
+  expect(await upgrade({ done, backupHours: 37 })).toEqual([
+    expect.stringContaining('there is none of ring-1 from the last 36'),
+  ]),
+);
+
+test('one that has begun goes on, without a repair and whatever backups there are', async () =>
+  expect(await upgrade({ done: 'ring-1', backupHours: 37 })).toEqual([
+    'ring-5',
+    'ring-3',
+    'ring-2',
+    'ring-4',
+    'rewrite',
+  ]));
+
+test('no file is rewritten while a node has kept its image', async () =>
+  expect((await upgrade({ forgotten: 'ring-4' })).slice(-2)).toEqual([
+    'ring-2',
+    expect.stringContaining('Cassandra 5.0 and 6.0'),
+  ]));
+
+test('5.1 is another major version than 5.0, and 5.0.10 is not', () => {
+  expect(() => refuseMixedMajors(['5.0.9', '5.1.0'])).toThrow('5.0 and 5.1');
+  expect(() => refuseMixedMajors(['5.0.9', '5.0.10'])).not.toThrow();
+});

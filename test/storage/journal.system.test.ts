@@ -1,0 +1,79 @@
+/** A journal gives back what was added to it, in a file and in a log group, and has no address. */
+
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { entriesOf, type JournalEntry } from '../../app/storage/journal/entries.ts';
+import { openJournal } from '../../app/storage/journal/journal.ts';
+import { readSummary, silentJournals } from '../../operator/ring/restore/journals.ts';
+import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+
+const uid = 'ab'.repeat(16);
+const DAY_MS = 86_400_000;
+const GROUPS = 'arn:aws:logs:us-west-2:123456789012:log-group:';
+const folder = mkdtempSync(join(tmpdir(), 'picl-idp-journal-'));
+
+let moto: Moto;
+beforeAll(async () => {
+  moto = await startMoto();
+  Object.assign(process.env, moto.environment);
+  await moto.call({
+    service: 'logs',
+    region: 'us-west-2',
+    operation: 'CreateLogGroup',
+    parameters: { logGroupName: '/journal' },
+  });
+}, MOTO_START_MS_MAX);
+afterAll(async () => {
+  rmSync(folder, { recursive: true });
+  await moto?.stop();
+});
+
+async function all(place: string) {
+  const entries: JournalEntry[] = [];
+  for await (const entry of openJournal(place).read(0)) entries.push(entry);
+  return entries;
+}
+
+test.each([
+  ['a file', `file:${folder}/both`],
+  ['a log group', `${GROUPS}/journal`],
+])('%s has what two writers added, however old, without logins and addresses', async (_kind, place) => {
+  expect(await all(place)).toEqual([]);
+  const details = { email: 'me@example.org', generation: 7 };
+  await openJournal(place).append(entriesOf([{ kind: 'login', uid, at: 1, details }]));
+  for (const kind of ['verified', 'reset'] as const)
+    await openJournal(place).append(entriesOf([{ kind, uid, at: 2, details }]));
+  expect(await all(place)).toEqual([
+    { kind: 'verified', uid, at: 2 },
+    { kind: 'reset', uid, at: 2, generation: 7 },
+  ]);
+});
+
+test('half a line of a writer that died hides nothing that comes after it', async () => {
+  appendFileSync(`${folder}/torn`, '{"kind":"del');
+  await openJournal(`file:${folder}/torn`).append([{ kind: 'delete', uid, at: 3 }]);
+  expect(await all(`file:${folder}/torn`)).toEqual([{ kind: 'delete', uid, at: 3 }]);
+});
+
+test('a journal covers a backup only when it was written while the feed still had that day', async () => {
+  const place = `file:${folder}/late`;
+  await openJournal(place).append([40, 50].map((day) => ({ kind: 'heartbeat', at: day * DAY_MS })));
+  const from = (day: number) => readSummary(place, { from: day * DAY_MS, now: 60 * DAY_MS });
+  expect([await from(5), await from(20), await from(55)]).toEqual([
+    undefined,
+    { until: 50 * DAY_MS, deletions: 0, passwords: 0 },
+    undefined,
+  ]);
+});
+
+test('operators hear of a journal that is silent, or not there', async () => {
+  const now = Date.now();
+  await openJournal(`file:${folder}/well`).append([{ kind: 'heartbeat', at: now - 300_000 }]);
+  const journals = new Map(Object.entries({ a: `file:${folder}/well`, b: `file:${folder}/none`, c: `${GROUPS}/none` }));
+  expect(await silentJournals({ journals }, now)).toMatchObject([
+    { node: 'b', what: 'has not written its journal for an hour' },
+    { node: 'c', what: expect.stringContaining('cannot be read') },
+  ]);
+});

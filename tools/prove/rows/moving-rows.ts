@@ -1,0 +1,92 @@
+/** Shared by rows in which rows move between nodes while people use them: none is lost, no answer is stale, and each has its replicas. */
+
+import { eachOf } from '../../../app/platform/each-of.ts';
+import { hintsDelivered } from '../environment/environment.ts';
+import { type Finding, none, type ProofContext, type ProofResult, scaled } from '../proof-row.ts';
+import { accountsOn } from '../ring/management.ts';
+import type { RingNode } from '../ring/plan.ts';
+import { shareOf, startLoad } from '../services/load.ts';
+import { readFinalState } from '../workload/final-state.ts';
+import { runLives } from '../workload/lives.ts';
+import { createRandom } from '../workload/random.ts';
+import { createRecorder } from '../workload/recorder.ts';
+import { createAccount } from '../workload/steps.ts';
+import { machineClock } from '../workload/testbed.ts';
+import { answered, findingsOf } from './history-row.ts';
+
+const RESTING = 1000;
+const AT_ONCE = 8;
+const LAG_MS_MAX = 30_000;
+/** People take their time: nodes that start need the processors. */
+const SLOWER = 10;
+
+/** Makes accounts that nobody reads, since a read would repair them. @returns a look at the files of one region's nodes. */
+export async function restingAccounts({ environment, seed, runName, scale }: ProofContext) {
+  const testbed = await environment.testbed(createRandom(seed + 1));
+  const recorder = createRecorder(testbed.clock, runName);
+  const emails: string[] = [];
+  await eachOf(Array(scaled(RESTING, scale, { atLeast: 20 })).keys(), { atOnce: AT_ONCE }, async (number) => {
+    const email = `${runName}-${number}@resting.example`;
+    const person = {
+      region: testbed.random.pick(testbed.regions),
+      recorder,
+      testbed,
+      requester: { clientAddress: email },
+    };
+    if ((await createAccount(person, { email, replacesUid: undefined })).outcome === 'ok') emails.push(email);
+  });
+  await hintsDelivered(environment.ring, () => undefined);
+  return async (nodes: readonly RingNode[]): Promise<Finding> => {
+    const held = await Promise.all(nodes.map((node) => accountsOn(node, emails)));
+    const racks = new Set(nodes.map(({ rack }) => rack)).size;
+    const wrong = emails.filter((email) => held.filter((own) => own.includes(email)).length !== racks);
+    return {
+      what: `accounts that are not in the files of just ${racks} of ${nodes.length} nodes`,
+      found: `${wrong.length} of ${emails.length}; the nodes have ${held.map(({ length }) => length).join(', ')}`,
+      holds: wrong.length === 0 && held.every(({ length }) => length > 0),
+    };
+  };
+}
+
+/** Runs clients, and lives of accounts whose history is checked, for as long as some work takes. */
+export async function underLoad(
+  { environment, seed, runName, scale, progress }: ProofContext,
+  work: () => Promise<Pick<ProofResult, 'tried' | 'findings'>>,
+): Promise<ProofResult> {
+  const testbed = await environment.testbed(createRandom(seed));
+  const load = await startLoad(await environment.services(), { regions: environment.regions, name: runName });
+  const clock = { ...testbed.clock, pause: (ms: number) => testbed.clock.pause(SLOWER * ms) };
+  let isWorking = true;
+  const from = machineClock.now();
+  const [operations, { tried, findings: own }] = await Promise.all([
+    runLives(
+      { ...testbed, clock },
+      { accountsAtOnce: scaled(2, scale, { atLeast: 1 }), name: runName, goesOn: () => isWorking },
+    ),
+    work().finally(() => {
+      isWorking = false;
+      return load.stop();
+    }),
+  ]);
+  await hintsDelivered(environment.ring, progress);
+  const final = await readFinalState(testbed, { operations, atOnce: AT_ONCE });
+  const { findings, objections, shown } = findingsOf(
+    { operations, final, lagMsMax: LAG_MS_MAX },
+    { 'acknowledged writes that were lost': ['lost-write'], 'stale answers': ['dead-token-alive', 'generation-fell'] },
+  );
+  const requests = shareOf(load, { from, to: machineClock.now() });
+  const refused = load.answers.filter(({ ending }) => ending === 'refused').length;
+  return {
+    tried: `${tried}, beside ${operations.length} operations and ${requests.asked} requests, of which ${requests.failed} failed`,
+    findings: [
+      ...own,
+      ...answered(operations),
+      ...findings,
+      none('right passwords and sessions that were refused', refused),
+    ],
+    value: objections.length + refused,
+    unit: 'objections',
+    limit: operations.length,
+    details: { requests, objections: shown },
+  };
+}

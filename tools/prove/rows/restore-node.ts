@@ -1,0 +1,35 @@
+/** `restore.node`: one node goes back to its backup under load, and has all that came after before it answers. */
+
+import { operate } from '../environment/commands.ts';
+import { none, type ProofRow } from '../proof-row.ts';
+import { stateOf } from '../ring/management.ts';
+import { backUp } from '../ring/night.ts';
+import { createRandom } from '../workload/random.ts';
+import { restingAccounts, underLoad } from './moving-rows.ts';
+
+export const restoreNode: ProofRow = {
+  name: 'restore.node',
+  bar: 0,
+  isLong: true,
+  run: async (context) => {
+    const { ring } = context.environment;
+    const node = createRandom(context.seed).pick(ring.nodes);
+    const backup = await backUp(ring);
+    const replicasOn = await restingAccounts(context);
+    return underLoad(context, async () => {
+      const command = `ring restore --node ${node.name} --backup ${backup} --yes`;
+      const before = await operate(context, command, { stopAt: `system_auth of ${node.name} is compared` });
+      const views = await Promise.all(ring.nodes.filter((other) => other !== node).map(stateOf));
+      const findings = [
+        none(
+          'nodes that would have asked it during its repair',
+          views.filter(({ LiveNodes }) => LiveNodes.includes(node.address)).length,
+        ),
+        none('ports at which it took clients then', Number((await stateOf(node)).NativeTransportRunning)),
+        await replicasOn(ring.nodes.filter(({ dataCentre }) => dataCentre === node.dataCentre)),
+      ];
+      const seconds = before + (await operate(context, command));
+      return { tried: `${node.name} restored in ${seconds} s by a command that was stopped once`, findings };
+    });
+  },
+};

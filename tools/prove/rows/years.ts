@@ -1,0 +1,238 @@
+/** `years`: ten years in half an hour. Rows expire, nodes miss writes and are lost, keys are renewed, and the data model holds at the end. */
+
+import { eachOf } from '../../../app/platform/each-of.ts';
+import { catchUnavailable } from '../../../app/storage/cassandra/decision.ts';
+import { DEAD_SECONDS, ENDED_ACCOUNT_SECONDS, SESSION_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
+import type { Store } from '../../../app/storage/open.ts';
+import { operate } from '../environment/commands.ts';
+import { SESSION_IDLE_MS } from '../environment/environment.ts';
+import { openWithShortClocks, shortenGrace } from '../environment/short-clocks.ts';
+import { brokenOf, type Finding, none, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
+import { comeBack, compact, forgetHints, keepHints, scheduleRepairs, standAside } from '../ring/management.ts';
+import { renewCertificates } from '../ring/secrets.ts';
+import { belongingsOf, giveBelongings } from '../workload/belongings.ts';
+import { type Member, makeCohort, meetFates } from '../workload/cohort.ts';
+import { readFinalState } from '../workload/final-state.ts';
+import { createRandom } from '../workload/random.ts';
+import { createRecorder, type Recorder } from '../workload/recorder.ts';
+import { isSessionUsable, isTokenUsable } from '../workload/steps.ts';
+import { machineClock, type Testbed } from '../workload/testbed.ts';
+import { withRetries } from '../workload/with-retries.ts';
+import { answered, findingsOf } from './history-row.ts';
+
+const YEARS = 10;
+const YEAR_MS = 170_000;
+const DAY_SECONDS = 86_400;
+const OF_EACH_FATE = 10;
+const AT_ONCE = 8;
+const LAG_MS_MAX = 30_000;
+/** People come, and janitors take a step. */
+const ROUND_MS = 5000;
+
+/** How long so many seconds of a real ring last here, in ms. */
+const shortened = (seconds: number) => (seconds * YEAR_MS) / (365 * DAY_SECONDS);
+const GRACE_SECONDS = Math.ceil(shortened(10 * DAY_SECONDS) / 1000);
+
+interface World {
+  readonly testbed: Testbed;
+  readonly recorder: Recorder;
+  readonly cohorts: { readonly madeAt: number; readonly members: readonly Member[] }[];
+  readonly ended: Member[];
+  readonly stores: readonly Store[];
+  /** On the storage node. */
+  readonly numbers: Map<Member, number | undefined>;
+}
+
+export const years: ProofRow = {
+  name: 'years',
+  bar: 0,
+  isLong: true,
+  run: async (context) => {
+    const { environment, seed, runName, scale } = context;
+    const { ring } = environment;
+    const clocks = { sessionIdleMs: SESSION_IDLE_MS, longestMs: shortened(DEAD_SECONDS) };
+    const regions = await Promise.all(
+      environment.regions.map(async (name) => ({
+        name,
+        ...(await openWithShortClocks(ring, { region: name, ...clocks })),
+      })),
+    );
+    const testbed = { regions, clock: machineClock, random: createRandom(seed) };
+    const world: World = {
+      testbed,
+      recorder: createRecorder(machineClock, runName),
+      cohorts: [],
+      ended: [],
+      stores: regions.map(({ store }) => store),
+      numbers: new Map(),
+    };
+    const graces = await shortenGrace(environment.operatorIn(environment.regions[0]), GRACE_SECONDS);
+    const stops = regions.map((region) => startEverydayLife(region, world));
+    const count = scaled(YEARS, scale, { atLeast: 3 });
+    try {
+      const begunAt = Date.now();
+      let returned = 0;
+      for (let year = 1; year <= count; year += 1) {
+        await liveYear(year, world, { ...context, progress: (text) => context.progress(`year ${year}: ${text}`) });
+        await machineClock.pause(Math.max(0, begunAt + year * YEAR_MS - Date.now()));
+        returned += await countUsable(world.ended, testbed);
+      }
+      const findings = [
+        none('ended sessions that lived at the end of any year', returned),
+        ...(await lookBack(world, context)),
+        ...(await lookAtBelongings(world)),
+      ];
+      return {
+        tried: `${count} years of ${YEAR_MS / 1000} s: in each a node missed all ends and another one was lost; certificates renewed every second year, passwords every third`,
+        ...brokenOf(findings),
+        details: { operations: world.recorder.operations.length },
+      };
+    } finally {
+      await Promise.all(stops.map((stop) => stop()));
+      await Promise.allSettled(ring.nodes.map((node) => scheduleRepairs(node, undefined)));
+      await graces.restore();
+      for (const { store } of regions) await store.close();
+    }
+  },
+};
+
+async function liveYear(
+  year: number,
+  { testbed, recorder, cohorts, ended, stores, numbers }: World,
+  context: ProofContext,
+): Promise<void> {
+  const { ring } = context.environment;
+  const members = await makeCohort(testbed, { name: `${context.runName}-${year}`, ofEachFate: OF_EACH_FATE, recorder });
+  cohorts.push({ madeAt: Date.now(), members });
+  await eachOf(members, { atOnce: AT_ONCE }, async (member) => {
+    const own = stores.find((store) => store === member.person.region.store);
+    if (own !== undefined) numbers.set(member, await giveBelongings(member, own));
+  });
+  const sleeper = testbed.random.pick(ring.nodes);
+  const awake = ring.nodes.filter((node) => node !== sleeper);
+  await Promise.all([standAside(sleeper), ...awake.map(forgetHints)]);
+  ended.push(...(await meetFates(members)));
+  await machineClock.pause(1000 * GRACE_SECONDS);
+  for (const keyspace of ['picl', 'picl_claims']) await Promise.all(awake.map((node) => compact(node, keyspace)));
+  await Promise.all([comeBack(sleeper), ...awake.map(keepHints)]);
+  await ring.together();
+  // The worst one to lose: of its region only one node is left that knows of the ends.
+  const lost = testbed.random.pick(awake.filter(({ dataCentre }) => dataCentre === sleeper.dataCentre));
+  await ring.erase(lost);
+  await operate(context, `ring replace --node ${lost.name} --yes`);
+  // A round takes longer than three of these days: each node has one a year.
+  await Promise.all(ring.nodes.map((node) => scheduleRepairs(node, `${YEAR_MS / 1000}s`)));
+  if (year % 2 === 0) {
+    await renewCertificates(ring.description);
+    for (const node of ring.nodes) await ring.correct(node);
+  }
+  if (year % 3 === 0) for (const command of ['keys renew --passwords', 'cluster init']) await operate(context, command);
+}
+
+/** Those of a region who come often do so, and its janitor goes round. @returns what ends it. */
+function startEverydayLife({ name, store }: { name: string; store: Store }, { cohorts }: World): () => Promise<void> {
+  let goesOn = true;
+  const live = async () => {
+    while (goesOn) {
+      for (const { fate, person, session } of cohorts.flatMap(({ members }) => members))
+        if (fate === 'comes often' && person.region.name === name)
+          await catchUnavailable(store.touchSession(session, { lastAccessAt: Date.now(), userAgent: null }));
+      // By this clock an ended account is old enough after its shortened days.
+      const now = Date.now() + 1000 * ENDED_ACCOUNT_SECONDS - shortened(ENDED_ACCOUNT_SECONDS);
+      await catchUnavailable(
+        store.prune({
+          now,
+          rowsMax: 100,
+          sessionIdleMs: SESSION_IDLE_MS,
+          deadRowsRetentionMs: 0,
+          eventsRetentionMs: 0,
+        }),
+      );
+      await machineClock.pause(ROUND_MS);
+    }
+  };
+  const living = live();
+  return () => {
+    goesOn = false;
+    return living;
+  };
+}
+
+/** Each session is asked for in every region. */
+async function countUsable(members: readonly Member[], testbed: Testbed): Promise<number> {
+  let usable = 0;
+  for (const region of testbed.regions)
+    await eachOf(members, { atOnce: AT_ONCE }, async ({ person, session }) => {
+      if (await withRetries(() => isSessionUsable({ ...person, region }, session))) usable += 1;
+    });
+  return usable;
+}
+
+async function lookBack(
+  { testbed, recorder, cohorts, ended }: World,
+  { environment }: ProofContext,
+): Promise<readonly Finding[]> {
+  const operator = environment.operatorIn(environment.regions[0]);
+  const rowsOf = async (cql: string, keys: readonly string[]) => {
+    let rows = 0;
+    for (const key of keys) rows += (await operator.execute(cql, [key])).length;
+    return rows;
+  };
+  const olderThan = (seconds: number) =>
+    cohorts.filter(({ madeAt }) => Date.now() - madeAt > shortened(seconds)).flatMap(({ members }) => members);
+  const regulars = olderThan(0).filter(({ fate }) => fate === 'comes often');
+  const past = olderThan(DEAD_SECONDS + SESSION_SECONDS).filter(({ fate }) => fate !== 'comes often');
+  const gone = past.filter((member) => member.fate === 'leaves' && ended.includes(member));
+  // The checker knows of no expiry, and is given the accounts alone.
+  const operations = recorder.operations.filter((one) => 'email' in one);
+  const final = await readFinalState(testbed, { operations, atOnce: AT_ONCE });
+  const promises = {
+    'accounts that were lost, came back, or have another password': ['lost-write', 'duplicate-claim', 'mixed-password'],
+  } as const;
+  const rounds = await operator.execute(
+    'SELECT repair_start_ts, repair_finish_ts FROM system_distributed.auto_repair_history',
+  );
+  const repairs = rounds.filter((row) => Number(row['repair_finish_ts']) > Number(row['repair_start_ts'])).length;
+  return [
+    ...answered(recorder.operations),
+    ...findingsOf({ operations, final, lagMsMax: LAG_MS_MAX }, promises).findings,
+    none(
+      `of ${regulars.length} sessions in use, lost in a region`,
+      testbed.regions.length * regulars.length - (await countUsable(regulars, testbed)),
+    ),
+    none(
+      `of ${past.length} sessions past every lifetime, rows that are left`,
+      await rowsOf(
+        'SELECT stored_id FROM picl.sessions WHERE stored_id = ?',
+        past.map(({ session }) => session),
+      ),
+    ),
+    none(
+      `of ${gone.length} people who left, addresses that are left`,
+      await rowsOf(
+        'SELECT uid FROM picl_claims.accounts WHERE normalized_email = ?',
+        gone.map(({ account }) => account.normalizedEmail),
+      ),
+    ),
+    { what: 'nodes whose last scheduled repair has ended', found: String(repairs), holds: repairs > 0 },
+  ];
+}
+
+async function lookAtBelongings({ stores, numbers, ended }: World): Promise<readonly Finding[]> {
+  const wrong = { numbers: numbers.size - new Set(numbers.values()).size, devices: 0, tokens: 0 };
+  for (const store of stores)
+    await eachOf(numbers, { atOnce: AT_ONCE }, async ([member, given]) => {
+      const { fate, person, account, token } = member;
+      const { number, devices } = await belongingsOf(account, store);
+      if (number !== given) wrong.numbers += 1;
+      if (fate === 'comes often' ? devices !== 1 : fate === 'signs out' && ended.includes(member) && devices > 0)
+        wrong.devices += 1;
+      const looker = { ...person, region: { ...person.region, store } };
+      if (await withRetries(() => isTokenUsable(looker, 'keyFetchToken', token))) wrong.tokens += 1;
+    });
+  return [
+    none(`of ${numbers.size} places on a storage node, lost or given twice`, wrong.numbers),
+    none('devices in use that were lost, and signed out ones that are listed', wrong.devices),
+    none('used tokens that can be used again', wrong.tokens),
+  ];
+}
