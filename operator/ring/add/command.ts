@@ -21,7 +21,7 @@ export function addAndPrint(
               'Should a run before have been stopped, the ring is repaired and cleaned up.',
             ]
           : [
-              `${name}: ${names.join(', ')} join: each in five minutes on AWS, and one more for each GiB`,
+              `${name} gets ${names.join(', ')}: each joins in five minutes on AWS, and one more for each GiB`,
               'One after the other: each has its rows before it answers. Clients go on.',
             ],
       facts: { nodes: names },

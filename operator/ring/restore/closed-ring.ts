@@ -99,12 +99,12 @@ function replayJournal(
   const what = `the journal of ${region} is replayed`;
   return takeStep(what, parts, (onWaiting) =>
     withStore(target, region, async (store) => {
-      const counts: Record<Replayed, number> = { deleted: 0, verified: 0, mustReset: 0 };
+      const changed: Record<Replayed, Set<string>> = { deleted: new Set(), verified: new Set(), mustReset: new Set() };
       let [entries, highest] = [0, 0];
       await eachOf(openJournal(place).read(0), { atOnce: ENTRIES_AT_ONCE }, async (entry) => {
         await gate({ what, msMax: ANSWER_MS_MAX, clock, onWaiting }, async () => {
           const replayed = await replayEntry(entry, { store, accountsHost: target.accountsHost, now: clock.now });
-          if (replayed !== undefined) counts[replayed] += 1;
+          if (replayed !== undefined && 'uid' in entry) changed[replayed].add(entry.uid);
           return undefined;
         });
         if ('generation' in entry) highest = Math.max(highest, entry.generation);
@@ -116,7 +116,7 @@ function replayJournal(
         onWaiting('for the time of the highest generation');
         await clock.sleep(Math.min(highest - clock.now(), AHEAD_MS_MAX));
       }
-      return `accounts deleted: ${counts.deleted}, verified: ${counts.verified}, whose password must be reset: ${counts.mustReset}`;
+      return `accounts deleted: ${changed.deleted.size}, verified: ${changed.verified.size}, whose password must be reset: ${changed.mustReset.size}`;
     }),
   );
 }

@@ -21,9 +21,10 @@ const EVENTS_AT_ONCE = 500;
 
 interface Summary {
   /** Of its last entry, in ms. */
-  until: number;
-  deletions: number;
-  passwords: number;
+  readonly until: number;
+  /** Of how many accounts. */
+  readonly deletions: number;
+  readonly passwords: number;
 }
 
 /** What a journal has from a moment on, in ms. @returns undefined when it lacks the beginning of that. */
@@ -33,16 +34,18 @@ export async function readSummary(
 ): Promise<Summary | undefined> {
   if (now - from > (JOURNAL_DAYS - 1) * DAY_MS) return undefined;
   const since = from - SILENT_MS_MAX;
-  const summary = { until: 0, deletions: 0, passwords: 0 };
+  // An entry may be there twice.
+  const [deleted, changed] = [new Set<string>(), new Set<string>()];
+  let until = 0;
   let isWhole = false;
   for await (const entry of openJournal(place).read(since)) {
     const { kind, at } = entry;
     isWhole ||= kind === 'heartbeat' && at >= since && at - from <= CAUGHT_UP_MS_MAX;
-    summary.until = Math.max(summary.until, at);
-    if (at >= from && kind === 'delete') summary.deletions += 1;
-    if (at >= from && 'generation' in entry) summary.passwords += 1;
+    until = Math.max(until, at);
+    if (at >= from && entry.kind === 'delete') deleted.add(entry.uid);
+    if (at >= from && 'generation' in entry) changed.add(entry.uid);
   }
-  return isWhole ? summary : undefined;
+  return isWhole ? { until, deletions: deleted.size, passwords: changed.size } : undefined;
 }
 
 /** Regions whose journal would be missed by a restore. */
