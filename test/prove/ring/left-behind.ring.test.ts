@@ -84,7 +84,7 @@ describeRing('a ring', () => {
     'whose owner is killed ends, with its nodes, its network and its folder',
     async () => {
       const owned = await takeRing();
-      expect(leftOf(owned)).toEqual({ processes: 3, namespaces: 4, folder: true });
+      expect(leftOf(owned)).toEqual({ processes: 3, namespaces: 5, folder: true });
       kill(owned.owner);
       await until(() => !leftOf(owned).folder && leftOf(owned).processes === 0);
       expect(leftOf(owned)).toEqual({ processes: 0, namespaces: 0, folder: false });
@@ -98,7 +98,7 @@ describeRing('a ring', () => {
       const owned = await takeRing();
       kill(owned.supervisor);
       await until(() => leftOf(owned).processes === 0);
-      expect(leftOf(owned)).toEqual({ processes: 0, namespaces: 4, folder: true });
+      expect(leftOf(owned)).toEqual({ processes: 0, namespaces: 5, folder: true });
       const next = await startRing({ nodesPerRegion: 1, begins: 'bare' });
       try {
         expect(existsSync(owned.runFolder)).toBe(false);
