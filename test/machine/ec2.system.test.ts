@@ -54,10 +54,10 @@ describe('a volume', () => {
   test('with the tag of a machine is attached to it, and stays so when asked for again', async () => {
     const tag = newTag();
     const [instanceId, volumeId] = await Promise.all([runInstance(ec2), createVolume(ec2, tag)]);
-    expect(await attachTo(instanceId, tag).attached).toBe(volumeId);
+    expect(await attachTo(instanceId, tag).attached).toMatchObject({ id: volumeId });
     expect(await holdersOf(volumeId)).toEqual([instanceId]);
     const again = attachTo(instanceId, tag);
-    expect(await again.attached).toBe(volumeId);
+    expect(await again.attached).toMatchObject({ id: volumeId });
     expect(again.said).toEqual([]);
   });
 
@@ -98,7 +98,7 @@ describe('a volume', () => {
     await until('a word of waiting', () => said.length > 0);
     expect(said).toEqual([{ volumeId, reason: `${before} holds it (attached)`, msg: 'waiting for the volume' }]);
     await ec2.send(new DetachVolumeCommand({ VolumeId: volumeId, InstanceId: before }));
-    expect(await attached).toBe(volumeId);
+    expect(await attached).toMatchObject({ id: volumeId });
     expect(await holdersOf(volumeId)).toEqual([after]);
   });
 
@@ -119,7 +119,7 @@ describe('a volume', () => {
     const tag = newTag();
     const [instanceId, volumeId] = await Promise.all([runInstance(ec2), createVolume(ec2, tag)]);
     const { attached, said } = attachTo(instanceId, tag, { client: refusingOnce(code) });
-    expect(await attached).toBe(volumeId);
+    expect(await attached).toMatchObject({ id: volumeId });
     expect(said.map(({ reason }) => reason)).toEqual([`${code}: not now`, 'it was asked for']);
   });
 
