@@ -36,7 +36,6 @@ const CA = '/run/authority.pem';
 const SLOWLY = { msMax: 40_000, everyMs: 200 };
 
 const CLOSED = {
-  Priority: 2,
   Conditions: [{ Field: 'path-pattern', PathPatternConfig: { Values: ['/closed/*'] } }],
   Actions: [{ Type: 'fixed-response', FixedResponseConfig: { StatusCode: '418' } }],
 };
@@ -123,16 +122,18 @@ const beats = await Promise.all(Array.from({ length: 10 }, () => ask('/__heartbe
 found['heartbeats'] = { from: [...new Set(beats.map(({ name }) => name))], without: found[first?.targetId ?? ''] };
 found['failedWhileRefreshed'] = (await asking).filter(({ status }) => status !== 200).length;
 
-// A listener gets another rule while others ask, and one waits.
+// A listener gets more rules while others ask, and one waits.
 const waiting = ask('/slow');
-const askingOn = askUntil(wait(3000));
+const askingOn = Promise.all([1, 2, 3].map(() => askUntil(wait(5000))));
 const [rule] = registry
   .ofType('AWS::ElasticLoadBalancingV2::ListenerRule')
   .filter(({ stack }) => stack.region === EAST);
-if (rule !== undefined) added.push({ ...rule, declared: { ...rule.declared, ...CLOSED } });
-await balancers.refresh();
+for (let Priority = 2; rule !== undefined && Priority < 12; Priority += 1) {
+  added.push({ ...rule, declared: { ...rule.declared, ...CLOSED, Priority } });
+  await balancers.refresh();
+}
 found['closed'] = (await ask('/closed/for/now')).status;
-found['failedWhileChanged'] = (await askingOn).filter(({ status }) => status !== 200).length;
+found['failedWhileChanged'] = (await askingOn).flat().filter(({ status }) => status !== 200).length;
 found['waited'] = (await waiting).status;
 
 // A machine dies with a request, and is asked until its checks have failed.

@@ -142,7 +142,10 @@ function decide(action: Action, fits: string): readonly string[] {
   switch (action.type) {
     case 'forward':
       return [
-        `use_backend ${action.group} if ${[fits, `{ nbsrv(${action.group}) gt 0 }`].join(' ').trim()}`,
+        // A process that hands over counts no targets any more, and still has requests for them.
+        ...[`{ nbsrv(${action.group}) gt 0 }`, '{ stopping }'].map(
+          (has) => `use_backend ${action.group} if ${[fits, has].join(' ').trim()}`,
+        ),
         `use_backend ${allOf(action.group)}${only}`,
       ];
     case 'redirect': {
