@@ -75,6 +75,9 @@ export function javaArguments(description: RingNodeDescription): string {
     `-Djdk.net.hosts.file=${configurationFolder}/${HOSTS_FILE}`,
     // The schedule of repairs is set in cassandra.yaml. This adds a column to the tables that hold the schema, so that all nodes need it.
     '-Dcassandra.autorepair.enable=true',
+    // Before a node joins or leaves, Cassandra repairs decisions once for each table and range, all at once: two thousand repairs, which time each other
+    // out. Claims need that. A decision of `picl` is acknowledged only when a majority of those who made it has its row, which is streamed like any.
+    '-Dcassandra.skip_paxos_repair_on_topology_change_keyspaces=picl',
     // JMX on the loopback address alone, for nodetool.
     `-Dcassandra.jmx.local.port=${ports.jmx}`,
     ...(sizing.quickStart ? QUICK_START : []),

@@ -268,3 +268,8 @@ test('while authorities change, a certificate of any of them is good', async () 
   const both = { ...secret, nodesAuthorityPem: `${next.nodesAuthorityPem}\n${secret.nodesAuthorityPem}` };
   expect(textOf(renderNode(SERVER, both, { now: NOW }), 'internode-authorities.pem').match(/BEGIN/g)).toHaveLength(2);
 });
+
+test('before a node joins or leaves, decisions are repaired for claims, and not for each table of picl', () =>
+  expect(textOf(renderSettings(SERVER), 'java-arguments').match(/skip_paxos.*/g)).toEqual([
+    'skip_paxos_repair_on_topology_change_keyspaces=picl',
+  ]));
