@@ -5,6 +5,7 @@ import { flowCases } from './whole/flow-cases.ts';
 import { logCases } from './whole/log-cases.ts';
 import { lossCases } from './whole/loss-cases.ts';
 import { openRehearsal, START_MS_MAX, type WholeRehearsal } from './whole/rehearsal.ts';
+import { ringCases } from './whole/ring-cases.ts';
 import { rollCases } from './whole/roll-cases.ts';
 import { signUpCases } from './whole/sign-up-cases.ts';
 
@@ -19,3 +20,4 @@ flowCases(() => rehearsal);
 logCases(() => rehearsal);
 lossCases(() => rehearsal);
 rollCases(() => rehearsal);
+ringCases(() => rehearsal);

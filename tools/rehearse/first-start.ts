@@ -12,7 +12,7 @@ import type { World } from './world.ts';
 /** Ring nodes that are raised at once, after the first: all that are left in two regions. */
 const AT_ONCE = '5';
 /** Of the first start: the stacks and their secrets. */
-export const STEPS_WITHOUT_RING = 3;
+export const STEPS_WITHOUT_RING = 4;
 const WELL_MS_MAX = 180_000;
 const ANSWER_MS_MAX = 5000;
 const POLL_MS = 1000;
@@ -26,6 +26,8 @@ export interface Step {
 interface StartOptions {
   readonly environment: Environment;
   readonly wanted: readonly AssembledStack[];
+  /** The folder that they were read from. */
+  readonly assembly: string;
   /** Where volumes and secrets of an earlier rehearsal lie, if there was one. */
   readonly folder: string;
   /** The only region whose services run. */
@@ -34,7 +36,7 @@ interface StartOptions {
 
 export function firstStart(
   { world, stacks, operator }: Rehearsal,
-  { environment, wanted, folder, only }: StartOptions,
+  { environment, wanted, assembly, folder, only }: StartOptions,
 ): readonly Step[] {
   const { name } = environment;
   const secrets = wanted.filter(({ layer }) => layer === 'secrets');
@@ -47,8 +49,13 @@ export function firstStart(
     name: `npx cdk deploy "${name}-${pattern}"`,
     run: (say) => stacks.deploy(chosen, say),
   });
-  if (secrets.length === 0) return [deploy('*', wanted)];
+  const doctor: Step = {
+    name: `npx picl-idp doctor ${name} --fix`,
+    run: (say) => operator.picl(['doctor', name, '--fix', '--assembly', assembly], say),
+  };
+  if (secrets.length === 0) return [doctor, deploy('*', wanted)];
   return [
+    doctor,
     deploy('*-secrets', first),
     {
       name: `npx picl-idp keys init ${name}`,

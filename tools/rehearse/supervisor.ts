@@ -67,7 +67,13 @@ const server = serveConsole(
   createCommands({ rehearsal, environment, images, stacksIn, progress: () => ({ isReady, step }) }),
 );
 try {
-  const steps = firstStart(rehearsal, { environment, wanted, folder: values.folder, only: values.only });
+  const steps = firstStart(rehearsal, {
+    environment,
+    wanted,
+    assembly: values.assembly,
+    folder: values.folder,
+    only: values.only,
+  });
   for (const one of values['without-ring'] === undefined ? steps : steps.slice(0, STEPS_WITHOUT_RING)) {
     step = one.name;
     say(`$ ${one.name}`);

@@ -123,6 +123,30 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     );
 
     test(
+      'the first zone, with the ways out: people go on in the others, whose machines reach neither the internet nor AWS',
+      async () => {
+        const zone = `${FIRST}a`;
+        const { machines } = await rehearsal().status();
+        const name = machines.filter(isRole('dbwriter', FIRST)).find((one) => one.zone !== zone)?.name ?? '';
+        // The first is behind the NAT gateway, the second behind an endpoint.
+        const reached = () =>
+          Promise.all(
+            ['sns', 'secretsmanager'].map(async (service) => {
+              const curl = ['curl', '--silent', '--max-time', '5', `https://${service}.${FIRST}.amazonaws.com`];
+              return (await rehearsal().exec(name, ...curl)).code === 0;
+            }),
+          );
+        expect(await reached()).toEqual([true, true]);
+        await tell('lose', zone);
+        // The half minute that balancers and ring nodes have to notice it.
+        await new Promise((resolve) => setTimeout(resolve, 30_000));
+        expect(await reached()).toEqual([false, false]);
+        expect(failures(await whilePeopleUse(20, async () => undefined))).toEqual([]);
+      },
+      STEP_MS_MAX,
+    );
+
+    test(
       'dbwriters of a region: reading and signing go on there, and nobody signs in',
       async () => {
         const { machines } = await rehearsal().status();

@@ -25,6 +25,8 @@ export interface Ended {
 }
 
 export interface WholeRehearsal {
+  /** The folder of its templates. */
+  readonly assembly: string;
   /** As `npm run rehearse -- PARAMETERS`. */
   console(...parameters: readonly string[]): Promise<Ended>;
   /** Runs a command in a machine, or as `operator` or `client`. */
@@ -54,7 +56,7 @@ export async function openRehearsal(environment = DEFAULT): Promise<WholeRehears
     () => true,
     () => false,
   );
-  if (isThere) return { ...rehearsal, stop: async () => undefined };
+  if (isThere) return { ...rehearsal, assembly: 'cdk.out', stop: async () => undefined };
   // Of these sources, whatever `cdk.out` has.
   const assembly = `.build/cdk.rehearsal.${environment}.out`;
   const synthesized = await run(['--disable-warning=ExperimentalWarning', 'tools/synth.ts', '--output', assembly]);
@@ -80,7 +82,7 @@ export async function openRehearsal(environment = DEFAULT): Promise<WholeRehears
     }
     await wait(POLL_MS);
   }
-  return { ...rehearsal, stop: () => stop(child) };
+  return { ...rehearsal, assembly, stop: () => stop(child) };
 }
 
 async function stop(child: ChildProcess): Promise<void> {

@@ -1,11 +1,11 @@
 /** New releases are deployed over machines that run, while people use the service. */
 
 import { type ChildProcess, execFile } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { installAwsCommand } from '../../support/aws-shell.ts';
+import { rmSync } from 'node:fs';
+import { afterAll, describe, expect, test } from '@jest/globals';
 import { until } from '../../support/until.ts';
 import { type ChangedRelease, makeChangedRelease } from './changed-release.ts';
+import { inOperatorShell, shellAfter } from './operator-shell.ts';
 import type { Outcome } from './people.ts';
 import type { WholeRehearsal } from './rehearsal.ts';
 
@@ -16,11 +16,9 @@ const ROLL_MS_MAX = 1_500_000;
 const SLOWLY = { msMax: 600_000, everyMs: 2000 };
 const SECONDS_MAX = ROLL_MS_MAX / 1000;
 const CONSOLE = ['--disable-warning=ExperimentalWarning', 'tools/rehearse.ts'];
-const RUNBOOK = readFileSync('docs/runbook.md', 'utf8');
 
 export function rollCases(rehearsal: () => WholeRehearsal): void {
   const releases: ChangedRelease[] = [];
-  let awsFolder: string;
 
   // As operators do it: what a release breaks in one region, it does not break in the other.
   const deploy = (assembly: string) => rehearsal().console('deploy', '--assembly', assembly, '--region', REGION);
@@ -41,19 +39,9 @@ export function rollCases(rehearsal: () => WholeRehearsal): void {
   };
   const webheads = async () =>
     (await rehearsal().status()).machines.filter(({ role, region }) => role === 'webhead' && region === REGION);
-  /** Runs commands of the runbook as an operator does, with AWS's command line. */
-  const operate = async (commands: string) => {
-    const functions = shellAfter('### Shell functions').replace('E=prod', 'E=loadtest');
-    const script = `aws() { ${awsFolder}/bin/python -m awscli "$@"; }\n${functions}\n${commands}`;
-    const { code, stdout, stderr } = await rehearsal().exec('operator', 'bash', '--norc', '-ec', script);
-    expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-    return stdout.trim();
-  };
+  const operate = (commands: string) => inOperatorShell(rehearsal(), commands);
 
   describe('a new release', () => {
-    beforeAll(async () => {
-      awsFolder = await installAwsCommand();
-    }, ROLL_MS_MAX);
     afterAll(() => {
       for (const { root } of releases) rmSync(root, { recursive: true, force: true });
     });
@@ -129,13 +117,7 @@ function failuresOf(outcomes: Readonly<Record<string, Outcome>>): readonly strin
   );
 }
 
-/** The first block of shell after some words of the runbook. */
-function shellAfter(words: string): string {
-  const after = RUNBOOK.slice(RUNBOOK.indexOf(words));
-  return /```sh\n(.*?)```/s.exec(after)?.[1] ?? '';
-}
-
-/** Its commands and comments, line by line. */
+/** Commands and comments of the runbook after some words, line by line. */
 function commandsAfter(words: string): readonly string[] {
   return shellAfter(words).split('\n').slice(1);
 }

@@ -32,7 +32,8 @@ export async function openNames(
   { moto, registry }: Pick<World, 'moto' | 'registry'>,
   { balancers }: { readonly balancers: Pick<Balancers, 'health'> },
 ): Promise<Names> {
-  let names = await readAll();
+  const delegations = await readDelegations(moto);
+  let names = readAll();
   let nearest: string | undefined;
   const lostPlaces = new Set<string>();
   const now: Circumstances = {
@@ -54,7 +55,7 @@ export async function openNames(
   const time = await openTime();
   return {
     refresh: async () => {
-      names = await readAll();
+      names = readAll();
       await checks.refresh();
     },
     near: (region) => {
@@ -71,16 +72,26 @@ export async function openNames(
     },
   };
 
-  async function readAll(): Promise<DeclaredNames> {
+  function readAll(): DeclaredNames {
     const declared = readNames(registry);
-    const isPrivate = new Set(declared.privateZones.map(({ id }) => id));
-    const zones = new Set(declared.records.map(({ zoneId }) => zoneId).filter((id) => !isPrivate.has(id)));
-    const delegations = await Promise.all([...zones].map((id) => delegationOf(moto, id)));
     return { ...declared, records: [...declared.records, ...delegations] };
   }
 }
 
-/** The name servers of a public zone, which the account had before its first deploy, as its parent names them. */
+/** Of the public zones, which the account had before its first deploy. */
+async function readDelegations(moto: Moto): Promise<readonly NameRecord[]> {
+  const listed = await moto.call({
+    service: 'route53',
+    region: 'us-east-1',
+    operation: 'ListHostedZones',
+    parameters: {},
+  });
+  const zones = items(members(listed as never)['HostedZones']).map(members);
+  const open = zones.filter(({ Config: config }) => members(config)['PrivateZone'] !== true);
+  return Promise.all(open.map(({ Id: id }) => delegationOf(moto, String(id).replace('/hostedzone/', ''))));
+}
+
+/** The name servers of a public zone, as its parent names them. */
 async function delegationOf(moto: Moto, Id: string): Promise<NameRecord> {
   const call = { service: 'route53', region: 'us-east-1', operation: 'GetHostedZone', parameters: { Id } };
   const { HostedZone: zone, DelegationSet: delegation } = members((await moto.call(call)) as never);
