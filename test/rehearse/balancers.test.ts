@@ -70,8 +70,10 @@ test('a rule has its own target group, and all of its targets when none is well'
   expect(linesOf('frontend port-443').filter((line) => /use_backend|path/.test(line))).toEqual([
     'http-request set-var(txn.rule) int(1) if { path -m reg "^(/__heartbeat__)\\$" }',
     'use_backend web if { var(txn.rule) -m int 0 } { nbsrv(web) gt 0 }',
+    'use_backend web if { var(txn.rule) -m int 0 } { stopping }',
     'use_backend web-all if { var(txn.rule) -m int 0 }',
     'use_backend heartbeat if { var(txn.rule) -m int 1 } { nbsrv(heartbeat) gt 0 }',
+    'use_backend heartbeat if { var(txn.rule) -m int 1 } { stopping }',
     'use_backend heartbeat-all if { var(txn.rule) -m int 1 }',
   ]);
 });
