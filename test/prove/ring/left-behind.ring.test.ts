@@ -103,7 +103,8 @@ describeRing('a ring', () => {
       try {
         expect(existsSync(owned.runFolder)).toBe(false);
         const nodes = (await next.status()).nodes.map(({ state }) => state);
-        expect(nodes).toEqual(['stopped', 'stopped', 'stopped']);
+        // One of each region, the witness, and a spare one.
+        expect(nodes).toEqual(['stopped', 'stopped', 'stopped', 'stopped']);
       } finally {
         await next.end();
       }
