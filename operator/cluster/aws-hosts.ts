@@ -16,7 +16,7 @@ import { CommandUnknown, type RingHosts, type RingMachine } from '../../app/oper
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 import { stackName } from '../../lib/names.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { makeNextVolume } from './aws-volumes.ts';
+import { makeNextVolume, setVolumeAside } from './aws-volumes.ts';
 
 /** The node's own program, with the settings that its user data wrote. It neither takes nor prints secrets. */
 const PROGRAM =
@@ -46,6 +46,10 @@ export function openAwsHosts(environment: Environment): RingHosts {
       // A machine that looks for its volume takes this one; one that has another must go.
       for (const { InstanceId: id = '', LifecycleState: state } of (await readGroup(environment, node)).Instances ?? [])
         if (state?.startsWith('Terminat') !== true) await endMachine(node.dataCentre, id);
+    },
+    retire: async (node) => {
+      await lowerGroup(node.dataCentre, (await readGroup(environment, node)).AutoScalingGroupName ?? '');
+      await setVolumeAside(environment, node);
     },
     admit: async (node, mode) => {
       const { id: machineId } = await machineOf(environment, node);
@@ -110,6 +114,21 @@ async function setDesired(region: string, groupName: string): Promise<void> {
     const raise = new sdk.SetDesiredCapacityCommand({ AutoScalingGroupName: groupName, DesiredCapacity: 1 });
     await client.send(raise, bounded()).catch((cause: unknown) => {
       throw failed(`Auto Scaling group ${groupName} in ${region} cannot be raised`, cause);
+    });
+  });
+}
+
+/** CloudFormation cannot delete a group that is protected, and a template that no longer has it cannot say otherwise. */
+async function lowerGroup(region: string, groupName: string): Promise<void> {
+  const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
+  await using(new sdk.AutoScalingClient({ region }), async (client) => {
+    const lower = new sdk.UpdateAutoScalingGroupCommand({
+      AutoScalingGroupName: groupName,
+      DesiredCapacity: 0,
+      DeletionProtection: 'none',
+    });
+    await client.send(lower, bounded()).catch((cause: unknown) => {
+      throw failed(`Auto Scaling group ${groupName} in ${region} cannot be lowered`, cause);
     });
   });
 }

@@ -1,6 +1,6 @@
 /** New volumes for ring nodes on AWS, as templates make them: a machine takes the one with its node's tag. */
 
-import type { Tag, Volume } from '@aws-sdk/client-ec2';
+import type { EC2Client, Tag, Volume } from '@aws-sdk/client-ec2';
 import { bounded, failed, using } from '../../app/operator/aws.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 import { ringNodeSize, zoneOf } from '../../lib/cassandra/ring-plan.ts';
@@ -28,33 +28,62 @@ export async function makeNextVolume(
   const { dataCentre: region, name } = node;
   const { default: sdk } = await import('@aws-sdk/client-ec2');
   await using(new sdk.EC2Client({ region }), async (client) => {
-    const describe = new sdk.DescribeVolumesCommand({ Filters: [{ Name: 'tag-key', Values: [NODE_TAG] }] });
-    const { Volumes: volumes = [] } = await client.send(describe, bounded()).catch((cause: unknown) => {
-      throw failed(`volumes of ring nodes in ${region} cannot be listed`, cause);
-    });
-    const ownTag = `${environment.name}/${name}`;
-    const before = volumes.filter((volume) => tagOf(volume, VOLUME_TAG) === ownTag);
-    if (before.some((volume) => isWaiting(volume) && (volume.SnapshotId || undefined) === snapshotId)) return;
-    for (const { VolumeId: id = '' } of before) {
-      const former = new sdk.CreateTagsCommand({ Resources: [id], Tags: [{ Key: FORMER_TAG, Value: ownTag }] });
-      const unnamed = new sdk.DeleteTagsCommand({ Resources: [id], Tags: [{ Key: VOLUME_TAG }, { Key: BACKUP_TAG }] });
-      await client
-        .send(former, bounded())
-        .then(() => client.send(unnamed, bounded()))
-        .catch((cause: unknown) => {
-          throw failed(`${id} cannot be told from the next volume of ${name}`, cause);
+    const { all, own } = await volumesOf(client, { environment, node });
+    const next = own.find((volume) => isWaiting(volume) && (volume.SnapshotId || undefined) === snapshotId);
+    // Made first: where EC2 refuses it, the node keeps the volume that it has.
+    if (next === undefined) {
+      const like = own[0] ?? all.find((volume) => tagOf(volume, VOLUME_TAG)?.startsWith(`${environment.name}/`));
+      const planned = planOf(environment, node);
+      const make = async () => {
+        const backup = new sdk.DescribeSnapshotsCommand({ SnapshotIds: [snapshotId ?? ''] });
+        const { Snapshots: snapshots = [] } = snapshotId === undefined ? {} : await client.send(backup, bounded());
+        // It may have been grown by hand.
+        const sizes = [...own.map(({ Size: size = 0 }) => size), ...snapshots.map(({ VolumeSize: size = 0 }) => size)];
+        const create = new sdk.CreateVolumeCommand({
+          ...planned,
+          Size: Math.max(planned.Size, ...sizes),
+          SnapshotId: snapshotId,
+          TagSpecifications: [{ ResourceType: 'volume', Tags: tagsOf(environment, { node, like }) }],
         });
+        await client.send(create, bounded());
+      };
+      await make().catch((cause: unknown) => {
+        throw failed(`no new volume of ${name} can be made in ${region}`, cause);
+      });
     }
-    const like = before[0] ?? volumes.find((volume) => tagOf(volume, VOLUME_TAG)?.startsWith(`${environment.name}/`));
-    const create = new sdk.CreateVolumeCommand({
-      ...planOf(environment, node),
-      SnapshotId: snapshotId,
-      TagSpecifications: [{ ResourceType: 'volume', Tags: tagsOf(environment, { node, like }) }],
-    });
-    await client.send(create, bounded()).catch((cause: unknown) => {
-      throw failed(`no new volume of ${name} can be made in ${region}`, cause);
-    });
+    for (const volume of own) if (volume !== next) await setAside(client, volume);
   });
+}
+
+/** The volume of a node that has left is no longer found or backed up, and stays until somebody deletes it. */
+export async function setVolumeAside(environment: Environment, node: PlannedNode): Promise<void> {
+  const { default: sdk } = await import('@aws-sdk/client-ec2');
+  await using(new sdk.EC2Client({ region: node.dataCentre }), async (client) => {
+    for (const volume of (await volumesOf(client, { environment, node })).own) await setAside(client, volume);
+  });
+}
+
+/** Those of all ring nodes of its region, and those that the node's machine would take. */
+async function volumesOf(client: EC2Client, { environment, node }: { environment: Environment; node: PlannedNode }) {
+  const { DescribeVolumesCommand } = (await import('@aws-sdk/client-ec2')).default;
+  const describe = new DescribeVolumesCommand({ Filters: [{ Name: 'tag-key', Values: [NODE_TAG] }] });
+  const { Volumes: all = [] } = await client.send(describe, bounded()).catch((cause: unknown) => {
+    throw failed(`volumes of ring nodes in ${node.dataCentre} cannot be listed`, cause);
+  });
+  return { all, own: all.filter((volume) => tagOf(volume, VOLUME_TAG) === `${environment.name}/${node.name}`) };
+}
+
+async function setAside(client: EC2Client, volume: Volume): Promise<void> {
+  const { CreateTagsCommand, DeleteTagsCommand } = (await import('@aws-sdk/client-ec2')).default;
+  const [Resources, Value] = [[volume.VolumeId ?? ''], tagOf(volume, VOLUME_TAG)];
+  const former = new CreateTagsCommand({ Resources, Tags: [{ Key: FORMER_TAG, Value }] });
+  const unnamed = new DeleteTagsCommand({ Resources, Tags: [{ Key: VOLUME_TAG }, { Key: BACKUP_TAG }] });
+  await client
+    .send(former, bounded())
+    .then(() => client.send(unnamed, bounded()))
+    .catch((cause: unknown) => {
+      throw failed(`${volume.VolumeId} cannot be marked as a former volume of ${Value}`, cause);
+    });
 }
 
 /** An old volume may be without a machine, too. */

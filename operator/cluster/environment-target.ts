@@ -47,7 +47,7 @@ export function ringTargetOf(
     plan,
     contact: { ...(contact ?? { host: certificateName, port: CQL_PORT }), certificateName },
     otherContacts: [],
-    login: (role) => readLogin(environment, { role, awayFrom }),
+    login: (role, at) => readLogin(environment, { role, awayFrom, at }),
     openHosts: () => openAwsHosts(environment),
     readBackups: () => readBackups(environment, plan),
     journals: new Map(servingRegions(environment).map((region) => [region.name, journalArn(environment, region)])),
@@ -57,7 +57,7 @@ export function ringTargetOf(
 
 async function readLogin(
   environment: Environment,
-  { role, awayFrom }: { role: RingRole; awayFrom: string | undefined },
+  { role, awayFrom, at }: { role: RingRole; awayFrom: string | undefined; at: number | undefined },
 ): Promise<RingLogin> {
   const secret = declaredSecrets(environment).find(({ kind, shortName }) => kind === 'ring-role' && shortName === role);
   if (secret === undefined) throw new RangeError(`${environment.name} declares no secret of the ring role ${role}`);
@@ -66,7 +66,7 @@ async function readLogin(
   const store = await openSecretStore();
   try {
     const there = { ...secret, region };
-    return ringLoginOf(await store.read(there, ringLoginSchema), await store.readPrevious(there, ringLoginSchema));
+    return ringLoginOf(await store.read(there, ringLoginSchema), await store.readPrevious(there, ringLoginSchema, at));
   } finally {
     store.close();
   }

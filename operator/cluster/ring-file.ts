@@ -138,6 +138,9 @@ function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): RingHo
     newVolume: async ({ name }, backup) => {
       await act(name, backup === undefined ? 'erase' : `restore/${backup}`);
     },
+    retire: async ({ name }) => {
+      await act(name, 'stop');
+    },
     admit: async ({ name }, mode) => {
       const text = await act(name, mode === undefined ? 'admit' : `admit/${mode}`);
       return admissionAnswer.parse(JSON.parse(text)).state;

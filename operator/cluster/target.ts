@@ -25,7 +25,8 @@ export interface RingTarget {
   readonly contact: RingContact;
   /** Where else, when nobody answers there: for work that goes on while each node restarts. A balancer needs none. */
   readonly otherContacts: readonly RingContact[];
-  login(role: RingRole): Promise<RingLogin>;
+  /** @param at in ms, for a ring that went back to then: `before` is the login of that time, where secrets remember it. */
+  login(role: RingRole, at?: number): Promise<RingLogin>;
   openHosts(): RingHosts;
   readBackups(): Promise<Backups>;
   /** Where the dbwriters of each region keep its journal, as `openJournal` takes it. */

@@ -24,14 +24,22 @@ export interface SecretStore {
   stateOf(secret: DeclaredSecret): Promise<SecretState | undefined>;
   /** Gives a secret its first value. Of any number of callers racing, exactly one gets `made`; the others' values are dropped. */
   putFirst(secret: DeclaredSecret, arn: string, value: unknown): Promise<'made' | 'there'>;
-  /** Gives a secret another value. The one before stays as its previous version, and the one before that is gone. */
+  /** Gives a secret another value. The one before stays as its previous version. */
   replace(secret: DeclaredSecret, value: unknown): Promise<void>;
   /** As `replace`, unless the secret has another version than `version` by now. Of several callers at once, exactly one gets `made`. */
   replaceVersion(secret: DeclaredSecret, version: string, value: unknown): Promise<'made' | 'there'>;
   /** @throws Error that names the secret, never its value. */
   read<Schema extends z.ZodType>(secret: DeclaredSecret, schema: Schema): Promise<z.infer<Schema>>;
-  /** As `read`, the value before the newest one. @returns undefined when there is none. */
-  readPrevious<Schema extends z.ZodType>(secret: DeclaredSecret, schema: Schema): Promise<z.infer<Schema> | undefined>;
+  /**
+   * As `read`, the value before the newest one.
+   * @param at in ms: the value of that time in its place, if it was replaced since. AWS keeps the last hundred.
+   * @returns undefined when there is none.
+   */
+  readPrevious<Schema extends z.ZodType>(
+    secret: DeclaredSecret,
+    schema: Schema,
+    at?: number,
+  ): Promise<z.infer<Schema> | undefined>;
   /** When a secret got its newest value, in ms since 1970. */
   changedAt(secret: DeclaredSecret): Promise<number>;
   replicasOf(secret: DeclaredSecret): Promise<readonly ReplicaState[]>;
@@ -111,8 +119,10 @@ export async function openSecretStore(): Promise<SecretStore> {
     read: async (secret, schema) => parseValue(secret.name, (await get(secret)).SecretString, schema),
     changedAt: async (secret) => (await get(secret)).CreatedDate?.getTime() ?? 0,
 
-    async readPrevious({ name, region }, schema) {
-      const before = new sdk.GetSecretValueCommand({ SecretId: name, VersionStage: PREVIOUS });
+    async readPrevious({ name, region }, schema, at) {
+      const id = at === undefined ? undefined : await replacedVersion(clientFor(region), { name, at });
+      const version = id === undefined ? { VersionStage: PREVIOUS } : { VersionId: id };
+      const before = new sdk.GetSecretValueCommand({ SecretId: name, ...version });
       const found = await clientFor(region)
         .send(before, bounded())
         .catch((cause: unknown) => {
@@ -154,6 +164,22 @@ export async function openSecretStore(): Promise<SecretStore> {
       for (const client of clients.values()) client.destroy();
     },
   };
+}
+
+/** The version that a secret had at a time in ms, unless it still has that one. */
+async function replacedVersion(
+  client: SecretsManagerClient,
+  { name, at }: { readonly name: string; readonly at: number },
+): Promise<string | undefined> {
+  const { ListSecretVersionIdsCommand } = (await import('@aws-sdk/client-secrets-manager')).default;
+  const list = new ListSecretVersionIdsCommand({ SecretId: name, IncludeDeprecated: true, MaxResults: 100 });
+  const { Versions: versions = [] } = await client.send(list, bounded()).catch((cause: unknown) => {
+    throw failed(`versions of secret ${name} cannot be listed`, cause);
+  });
+  const [then] = versions
+    .filter(({ CreatedDate: madeAt }) => Number(madeAt) <= at)
+    .sort((one, other) => Number(other.CreatedDate) - Number(one.CreatedDate));
+  return then?.VersionStages?.includes(CURRENT) === true ? undefined : then?.VersionId;
 }
 
 function currentVersionOf({ VersionIdsToStages: versions }: DescribeSecretCommandOutput): string | undefined {

@@ -1,6 +1,7 @@
 /** `picl-idp keys renew` against moto's Secrets Manager, and what `doctor` says of certificates. */
 
 import { X509Certificate } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { EC2Client, RunInstancesCommand } from '@aws-sdk/client-ec2';
 import {
   CreateSecretCommand,
@@ -169,6 +170,13 @@ test(
     expect([...made].sort()).toEqual(['made', 'there']);
     expect(await store.read(secret, z.unknown())).toEqual({ value: made[0] === 'made' ? 'one' : 'other' });
     expect(await store.readPrevious(secret, z.unknown())).toEqual(first);
+    // Moto counts in seconds.
+    await sleep(1100);
+    const then = { at: Date.now(), value: await store.read(secret, z.unknown()) };
+    await sleep(1100);
+    for (const value of ['later', 'latest']) await store.replace(secret, { value });
+    expect(await store.readPrevious(secret, z.unknown(), then.at)).toEqual(then.value);
+    expect(await store.readPrevious(secret, z.unknown(), Date.now() + 60_000)).toEqual({ value: 'later' });
     store.close();
   },
   RUN_MS_MAX,

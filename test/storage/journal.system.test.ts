@@ -57,15 +57,19 @@ test('half a line of a writer that died hides nothing that comes after it', asyn
   expect(await all(`file:${folder}/torn`)).toEqual([{ kind: 'delete', uid, at: 3 }]);
 });
 
-test('a journal covers a backup only when it was written while the feed still had that day', async () => {
-  const place = `file:${folder}/late`;
-  await openJournal(place).append([40, 50].map((day) => ({ kind: 'heartbeat', at: day * DAY_MS })));
-  const from = (day: number) => readSummary(place, { from: day * DAY_MS, now: 60 * DAY_MS });
-  expect([await from(5), await from(20), await from(55)]).toEqual([
-    undefined,
-    { until: 50 * DAY_MS, deletions: 0, passwords: 0 },
-    undefined,
-  ]);
+test.each([
+  ['was written then, and since', [20, 40, 50], 20, { isYounger: false }],
+  ['was begun later, while the feed still has that day', [40, 50], 35, { isYounger: true }],
+  ['was begun later, perhaps in place of a lost one', [40, 50], 20, undefined],
+  ['was silent for longer than the feed remembers', [20, 50], 20, undefined],
+  ['has been silent for that long', [20, 30], 20, undefined],
+  ['was not written since', [40, 50], 55, undefined],
+])('whether a journal covers a backup when it %s', async (how, beats, backupDay, summary) => {
+  const place = `file:${folder}/${how}`;
+  await openJournal(place).append(beats.map((day) => ({ kind: 'heartbeat', at: day * DAY_MS })));
+  expect(await readSummary(place, { from: backupDay * DAY_MS, now: 60 * DAY_MS })).toEqual(
+    summary && { until: 50 * DAY_MS, deletions: 0, passwords: 0, ...summary },
+  );
 });
 
 test('operators hear of a journal that is silent, or not there', async () => {

@@ -30,6 +30,7 @@ from moto.ec2.models.launch_templates import LaunchTemplate, LaunchTemplateVersi
 from moto.ec2.models import elastic_ip_addresses
 from moto.ec2.utils import random_public_ip
 from moto.route53.models import HostedZoneIdentifier
+from moto.secretsmanager.models import SecretsManagerBackend
 from moto.server import ThreadedMotoServer
 from moto.utilities.id_generator import moto_id_manager
 
@@ -61,6 +62,20 @@ def template_of(state: InstanceState) -> dict[str, str] | None:
 
 
 InstanceState.launch_template = property(template_of)  # type: ignore[assignment]
+
+
+list_versions = SecretsManagerBackend.list_secret_version_ids
+
+
+def list_dated_versions(backend: SecretsManagerBackend, secret_id: str) -> str:
+    """Moto says of each version of a secret that it was made just now."""
+    listed = json.loads(list_versions(backend, secret_id))
+    for version in listed["Versions"]:
+        version["CreatedDate"] = backend.secrets[secret_id].versions[version["VersionId"]]["createdate"]
+    return json.dumps(listed)
+
+
+SecretsManagerBackend.list_secret_version_ids = list_dated_versions  # type: ignore[method-assign]
 
 
 @cache

@@ -161,6 +161,9 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
     newVolume: async () => {
       throw new Error('the rows of a box are nowhere else');
     },
+    retire: async () => {
+      throw new Error('the node of a box is its only one');
+    },
     // A box keeps its node's rows itself, and its ring has no other.
     admit: async () => 'unknown',
     ask: async (_node, command, ...[parameters]) => {

@@ -34,6 +34,8 @@ export interface RingHosts {
    * @param backup the id of the one that it is made of. @default - it is empty
    */
   newVolume(node: PlannedNode, backup?: string): Promise<void>;
+  /** Ends the machine of a node that has left, for good. Its rows are kept for a person to delete, and no machine starts on them. */
+  retire(node: PlannedNode): Promise<void>;
   /**
    * Says how a node whose volume is empty or restored joins its ring, and has it start. Any other stays as it is.
    * @param mode undefined: only to look at its volume.

@@ -134,7 +134,7 @@ function createEventWriter({ client, region }: FeedContext) {
   return {
     /** @param firstPlacedAt the time of the first cursor, for events that already had one */
     placed: async (events: readonly AccountEvent[], firstPlacedAt?: number): Promise<readonly StoredAccountEvent[]> => {
-      const ms = String(await ringTime(client)).padStart(MS_DIGITS, '0');
+      const ms = cursorAt(await ringTime(client));
       const first = firstPlacedAt === undefined ? [] : [firstPlacedAt];
       return events.map((event) => {
         count += 1;
@@ -159,6 +159,11 @@ function createEventWriter({ client, region }: FeedContext) {
 async function ringTime(client: Pick<RingClient, 'read'>): Promise<number> {
   const [row] = await client.read(STATEMENTS.readTime, []);
   return numberOf(row, 'ms');
+}
+
+/** The cursor before all events of a moment, in ms. */
+export function cursorAt(ms: number): string {
+  return String(ms).padStart(MS_DIGITS, '0');
 }
 
 function cursorTime(cursor: string): number {

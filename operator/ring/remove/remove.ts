@@ -36,6 +36,7 @@ export async function removeNode(parts: NodeWorkParts): Promise<void> {
   await leave(node, { ...parts, others, isAlive });
   // Cassandra has logins wherever there is a node, so that these go last.
   if (isLastOfRegion) await dropReplicas(node.dataCentre, SYSTEM_KEYSPACES, parts);
+  await takeStep(`the machine of ${node.name} ends`, parts, () => hosts.retire(node));
   await turn?.begin('');
 }
 

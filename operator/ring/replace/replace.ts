@@ -8,6 +8,7 @@ import { joinNode } from '../join-node.ts';
 import { repairAll, repairNode } from '../repair/steps.ts';
 import { requireOthers } from '../require-well.ts';
 import { takeStep } from '../steps.ts';
+import { faultsOf } from '../survey.ts';
 import type { NodeWorkParts } from '../work-on-ring.ts';
 
 export interface ReplaceParts extends Omit<NodeWorkParts, 'session'> {
@@ -27,9 +28,10 @@ type Stage = (typeof STAGES)[number];
 export async function replaceNode(parts: ReplaceParts): Promise<void> {
   const { plan, node, newVolume, hosts, turn } = parts;
   const workAt = (stage: Stage) => `ring replace ${node.name}: ${stage}`;
-  const left = STAGES.find((stage) => turn?.left === workAt(stage));
   const others = plan.nodes.filter(({ name }) => name !== node.name);
   await requireOthers(others, { ...parts, name: node.name });
+  const recorded = STAGES.find((stage) => turn?.left === workAt(stage));
+  const left = recorded !== undefined && (await isLostAgain(parts)) ? undefined : recorded;
   if (left === undefined || left === 'others compare their rows') {
     const volume = await lookAtVolume(parts);
     if (volume !== 'joining') {
@@ -50,6 +52,13 @@ export async function replaceNode(parts: ReplaceParts): Promise<void> {
   await turn?.begin(workAt('misses what was written meanwhile'));
   await repairNode(`${node.name} gets what was written meanwhile`, node, parts);
   await turn?.begin('');
+}
+
+/** A record of a run that nobody ended may be months old. */
+async function isLostAgain({ node, newVolume, hosts }: ReplaceParts): Promise<boolean> {
+  const volume = await hosts.admit(node).catch(() => undefined);
+  if (volume === 'empty') return true;
+  return newVolume && volume !== 'joining' && (await faultsOf(hosts, [node])) !== undefined;
 }
 
 /** @throws ClusterRefused unless the node has no rows, or is to lose them. */

@@ -2,6 +2,7 @@
 
 import { ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
 import { initializeRing } from '../../../app/operator/cluster/initialize-ring.ts';
+import type { RingRole } from '../../../app/operator/cluster/logins.ts';
 import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
 import { otherRoleRemedy, revokeRights } from '../../../app/operator/cluster/steps/roles.ts';
 import { explain } from '../../../app/operator/explain.ts';
@@ -31,15 +32,18 @@ export const CREDENTIAL_TABLES = [
   ...['devices', 'session_devices', 'device_commands', 'mails', 'newest_mails'],
 ];
 
+interface Restore {
+  /** Of the backup, in ms. */
+  readonly at: number;
+  /** Goes on with what the journals have, where a ring or a journal does not answer. */
+  readonly thoughUnrecorded: boolean;
+}
+
 /**
  * Has the ring of before take no more changes, and saves its last ones.
- * @param thoughUnrecorded goes on without that, for a ring that is beyond it.
  * @throws ClusterRefused when it does not succeed.
  */
-export function closeRing(
-  parts: TargetParts,
-  { thoughUnrecorded }: { readonly thoughUnrecorded: boolean },
-): Promise<void> {
+export function closeRing(parts: TargetParts, { at, thoughUnrecorded }: Restore): Promise<void> {
   const { target, clock, onProgress } = parts;
   const step = 'the ring is closed, and its last events are saved';
   const failed = (error: unknown) => {
@@ -52,12 +56,14 @@ export function closeRing(
     const logins = await loginsOf(target);
     await asOperator(target, (session) => revokeRights(session, logins)).catch(failed);
     await clock.sleep(LAST_EVENT_MS);
-    await completeJournals(target).catch(failed);
+    await completeJournals(target, at).catch(failed);
   });
 }
 
 /** Repairs a restored ring, gives it today's schema and passwords, ends what was ended since, and lets services in. */
-export async function openRestored(parts: TargetParts): Promise<void> {
+export async function openRestored(given: TargetParts, { at, thoughUnrecorded }: Restore): Promise<void> {
+  // It knows the passwords of its night.
+  const parts = { ...given, target: { ...given.target, login: (role: RingRole) => given.target.login(role, at) } };
   const { target, plan, hosts, clock, onProgress } = parts;
   await takeStep('the operator logs in', parts, (onWaiting) =>
     gate({ what: 'a login with the password that the backup has', msMax: ANSWER_MS_MAX, clock, onWaiting }, () =>
@@ -74,7 +80,7 @@ export async function openRestored(parts: TargetParts): Promise<void> {
       onProgress: (progress) => progress.state === 'begun' && onWaiting(progress.step),
       beforeRights: async () => {
         await endSessions(parts);
-        for (const [region, place] of target.journals) await replayJournal({ region, place }, parts);
+        for (const [region, place] of target.journals) await replayJournal({ region, place, thoughUnrecorded }, parts);
       },
     });
     for (const role of otherRoles)
@@ -92,16 +98,24 @@ function endSessions(parts: TargetParts): Promise<void> {
 
 /** All of it, not only what is newer than the backup: that may be of a ring which was half restored itself. */
 function replayJournal(
-  { region, place }: { readonly region: string; readonly place: string },
+  { region, place, thoughUnrecorded }: { readonly region: string; readonly place: string } & Omit<Restore, 'at'>,
   parts: TargetParts,
 ): Promise<void> {
-  const { target, clock } = parts;
+  const { target, clock, onProgress } = parts;
   const what = `the journal of ${region} is replayed`;
+  async function* readable() {
+    try {
+      yield* openJournal(place).read(0);
+    } catch (error) {
+      if (!thoughUnrecorded) throw error;
+      onProgress({ step: what, state: 'warning', detail: `it cannot be read to its end: ${explain(error)}` });
+    }
+  }
   return takeStep(what, parts, (onWaiting) =>
     withStore(target, region, async (store) => {
       const changed: Record<Replayed, Set<string>> = { deleted: new Set(), verified: new Set(), mustReset: new Set() };
       let [entries, highest] = [0, 0];
-      await eachOf(openJournal(place).read(0), { atOnce: ENTRIES_AT_ONCE }, async (entry) => {
+      await eachOf(readable(), { atOnce: ENTRIES_AT_ONCE }, async (entry) => {
         await gate({ what, msMax: ANSWER_MS_MAX, clock, onWaiting }, async () => {
           const replayed = await replayEntry(entry, { store, accountsHost: target.accountsHost, now: clock.now });
           if (replayed !== undefined && 'uid' in entry) changed[replayed].add(entry.uid);

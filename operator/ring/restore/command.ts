@@ -78,13 +78,13 @@ function ofNode(set: BackupSet, name: string, parts: TargetParts): Work {
   };
 }
 
-async function ofRing(set: BackupSet, options: RestoreOptions, parts: TargetParts): Promise<Work> {
+async function ofRing(set: BackupSet, { thoughUnrecorded }: RestoreOptions, parts: TargetParts): Promise<Work> {
   const { plan, target, clock } = parts;
   requireEnough(plan, { backedUp: [...set.backups.keys()], without: set.failed });
   const journals = await Promise.all(
     servingRegions(plan).map(async (region) => {
       const place = target.journals.get(region);
-      const unreadable = (error: unknown) => (options.thoughUnrecorded ? undefined : Promise.reject(error));
+      const unreadable = (error: unknown) => (thoughUnrecorded ? undefined : Promise.reject(error));
       const read =
         place === undefined
           ? undefined
@@ -92,7 +92,7 @@ async function ofRing(set: BackupSet, options: RestoreOptions, parts: TargetPart
       if (read !== undefined)
         return `The journal of ${region}, last written at ${timeText(read.until)}, has since: deletions ${read.deletions}, new passwords ${read.passwords}.`;
       const fault = `the journal of ${region} does not reach back to ${set.name}, so deleted accounts and replaced passwords may come back`;
-      if (options.thoughUnrecorded) return `WARNING: ${fault}.`;
+      if (thoughUnrecorded) return `WARNING: ${fault}.`;
       throw new ClusterRefused(`${fault}: --though-unrecorded restores all the same`);
     }),
   );
@@ -111,8 +111,8 @@ async function ofRing(set: BackupSet, options: RestoreOptions, parts: TargetPart
     run: () =>
       restoreRing(set, {
         ...parts,
-        close: () => closeRing(parts, options),
-        open: (members) => openRestored({ ...parts, plan: members }),
+        close: ({ wasClosed }) => closeRing(parts, { at: set.at, thoughUnrecorded: thoughUnrecorded || wasClosed }),
+        open: (members) => openRestored({ ...parts, plan: members }, { at: set.at, thoughUnrecorded }),
       }),
     outcome: `restored to ${set.name}: repeat what operators have changed since, storage nodes and fences, and run picl-idp doctor`,
   };

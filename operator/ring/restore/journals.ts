@@ -2,7 +2,7 @@
 
 import { explain } from '../../../app/operator/explain.ts';
 import { textOf } from '../../../app/storage/cassandra/columns.ts';
-import { createEventFeed } from '../../../app/storage/cassandra/events.ts';
+import { createEventFeed, cursorAt } from '../../../app/storage/cassandra/events.ts';
 import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { entriesOf } from '../../../app/storage/journal/entries.ts';
@@ -25,9 +25,11 @@ interface Summary {
   /** Of how many accounts. */
   readonly deletions: number;
   readonly passwords: number;
+  /** It was begun after the moment, perhaps in place of one that was lost: what lies between is in the feed alone. */
+  readonly isYounger: boolean;
 }
 
-/** What a journal has from a moment on, in ms. @returns undefined when it lacks the beginning of that. */
+/** What a journal has from a moment on, in ms. @returns undefined when it lacks a part of that which the feed has no more. */
 export async function readSummary(
   place: string,
   { from, now }: { readonly from: number; readonly now: number },
@@ -37,15 +39,20 @@ export async function readSummary(
   // An entry may be there twice.
   const [deleted, changed] = [new Set<string>(), new Set<string>()];
   let until = 0;
-  let isWhole = false;
+  const beats: number[] = [];
   for await (const entry of openJournal(place).read(since)) {
     const { kind, at } = entry;
-    isWhole ||= kind === 'heartbeat' && at >= since && at - from <= CAUGHT_UP_MS_MAX;
+    if (kind === 'heartbeat' && at >= since) beats.push(at);
     until = Math.max(until, at);
     if (at >= from && entry.kind === 'delete') deleted.add(entry.uid);
     if (at >= from && 'generation' in entry) changed.add(entry.uid);
   }
-  return isWhole ? { until, deletions: deleted.size, passwords: changed.size } : undefined;
+  const [first, ...later] = beats.sort((one, other) => one - other);
+  if (first === undefined) return undefined;
+  const isYounger = first > from;
+  const silences = isYounger ? [now - from] : [...later, now].map((at, index) => at - (beats[index] ?? at));
+  if (silences.some((ms) => ms > CAUGHT_UP_MS_MAX)) return undefined;
+  return { until, deletions: deleted.size, passwords: changed.size, isYounger };
 }
 
 /** Regions whose journal would be missed by a restore. */
@@ -64,22 +71,35 @@ export async function silentJournals(
   return needs;
 }
 
-/** Adds to each journal what its region's feed has beyond it. @throws StoreUnavailable; Error when some may be missing. */
-export async function completeJournals(target: RingTarget): Promise<void> {
+/**
+ * Adds to each journal what its region's feed has beyond it.
+ * @param from of the backup, in ms.
+ * @throws StoreUnavailable; Error when some may be missing.
+ */
+export async function completeJournals(target: RingTarget, from: number): Promise<void> {
+  const starts = new Map<string, string>();
+  for (const [region, place] of target.journals) {
+    // One that cannot be read cannot be added to either, which is told below.
+    const summary = await readSummary(place, { from, now: Date.now() }).catch(() => undefined);
+    if (summary?.isYounger !== false) starts.set(region, cursorAt(from - SILENT_MS_MAX));
+  }
   // First what one region can say, so that it is saved though another one does not answer.
   for (const reading of [(client: RingClient) => client, strictly])
     for (const [region, place] of target.journals)
-      await withStore(target, region, (_store, client) => copyFeed(reading(client), { region, place }));
+      await withStore(target, region, (_store, client) =>
+        copyFeed(reading(client), { region, place, start: starts.get(region) }),
+      );
 }
 
+/** @param start a cursor; undefined: where the journal's writers are. */
 async function copyFeed(
   client: RingClient,
-  { region, place }: { readonly region: string; readonly place: string },
+  { region, place, start }: { readonly region: string; readonly place: string; readonly start: string | undefined },
 ): Promise<void> {
   const journal = openJournal(place);
   const feed = createEventFeed({ client, region, now: Date.now, stepMsMax: 0 });
   const [reader] = await client.read(STATEMENTS.readFeedReader, { region, reader: JOURNAL_READER });
-  let cursor = textOf(reader, 'cursor') || undefined;
+  let cursor = start ?? (textOf(reader, 'cursor') || undefined);
   do {
     const events = await feed.after(cursor, EVENTS_AT_ONCE);
     await journal.append(entriesOf(events));

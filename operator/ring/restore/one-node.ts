@@ -6,6 +6,7 @@ import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import type { Backup } from '../../cluster/target.ts';
 import { repairAll, repairNode } from '../repair/steps.ts';
 import { requireOthers } from '../require-well.ts';
+import { rewriteFiles } from '../rewrite-files.ts';
 import { awaitStep } from '../steps.ts';
 import { faultsOf, statusAtStart } from '../survey.ts';
 import type { NodeWorkParts } from '../work-on-ring.ts';
@@ -50,6 +51,8 @@ export async function restoreNode(backup: Backup, parts: NodeWorkParts): Promise
     return faultsOf(hosts, plan.nodes);
   });
   await repairNode(`${name} gets what was written meanwhile`, node, parts);
+  // Its backup may be from before `ring add`. No repair reaches the rows that it gave away then, and `ring remove` would hand them back.
+  await rewriteFiles(node, 'cleanup', parts);
 }
 
 /** A repair gives all others what the node has and they have not. @param at of its rows, in ms. */

@@ -25,14 +25,15 @@ export async function replayEntry(
   await endCredentials(store, { ...entry, details }, accountsHost);
   const account = await store.sealedAccountByUid(entry.uid, { clientAddress: 'operator' });
   if (account === undefined) return undefined;
-  // Attached services have heard of all this.
   const events = [] as const;
   switch (entry.kind) {
-    case 'delete':
+    case 'delete': {
+      // Attached services may not have heard of the last ones before the ring was closed, and would keep these people's data.
+      const told = [{ kind: 'delete', uid: entry.uid, at: entry.at, details }] as const;
       // From now: its row has to outlive a backup that was taken during the restore.
-      return (await store.deleteAccount(account, { deadAt: now(), onlyUnverified: false, events })) === 'deleted'
-        ? 'deleted'
-        : undefined;
+      const deleted = await store.deleteAccount(account, { deadAt: now(), onlyUnverified: false, events: told });
+      return deleted === 'deleted' ? deleted : undefined;
+    }
     case 'verified':
       // Else any stranger could sign up with its address, and so end it.
       if (account.verified) return undefined;

@@ -8,11 +8,11 @@ import { awaitStep } from '../steps.ts';
 import { faultsOf, statusAtStart } from '../survey.ts';
 import type { RingParts } from '../work-on-ring.ts';
 import { type BackupSet, requireEnough } from './backup-sets.ts';
-import { giveVolume, isAt, reachMachine } from './volumes.ts';
+import { giveVolume, isAt, type RestoreState, reachMachine } from './volumes.ts';
 
 export interface RestoreParts extends RingParts {
-  /** Of the ring of before, while it stands. */
-  readonly close: () => Promise<void>;
+  /** Of the ring of before, while some region of it stands. `wasClosed`: another one has its backups already, and cannot be asked. */
+  readonly close: (how: { readonly wasClosed: boolean }) => Promise<void>;
   /** Of the restored ring, when all its nodes are there. */
   readonly open: (plan: RingPlan) => Promise<void>;
 }
@@ -63,13 +63,16 @@ async function giveVolumes(backups: BackupSet['backups'], parts: RestoreParts): 
   );
   // The first node is admitted only when all have their volumes.
   const hasStarted = !isElsewhere && seen.some(({ volume }) => volume.stage === 'restore-ring');
-  const standing = seen.filter(({ volume }) => volume.stage !== 'waits' && volume.stage !== 'no volume');
-  const mayServe = parts.plan.dataCentres.some(
-    ({ name, holds, replicationFactor }) =>
-      holds === 'everything' && 2 * standing.filter(({ node }) => node.dataCentre === name).length > replicationFactor,
-  );
+  const regionsWith = (isSo: (volume: RestoreState) => boolean) =>
+    parts.plan.dataCentres.filter(
+      ({ name, holds, replicationFactor }) =>
+        holds === 'everything' &&
+        2 * seen.filter(({ node, volume }) => node.dataCentre === name && isSo(volume)).length > replicationFactor,
+    );
+  const mayServe = regionsWith(({ stage }) => stage !== 'waits' && stage !== 'no volume').length > 0;
   // Else a run before has closed it, and nothing of it is left to ask.
-  if (!hasStarted && (mayServe || !seen.some(({ volume }) => volume.stage === 'waits'))) await parts.close();
+  if (!hasStarted && (mayServe || !seen.some(({ volume }) => volume.stage === 'waits')))
+    await parts.close({ wasClosed: regionsWith(({ stage }) => stage === 'waits').length > 0 });
   const lacking = seen.filter(({ volume, backup }) =>
     hasStarted ? backup !== undefined && volume.backup !== backup.id : !isAt(volume, backup, 'waits'),
   );

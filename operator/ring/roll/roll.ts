@@ -50,6 +50,8 @@ export async function rollRing(parts: RollParts): Promise<readonly string[]> {
     const reports = await settled(parts, node);
     const own = reports.find((report) => report.node.name === node.name);
     const why = own && whyRestart(own, wish);
+    // Nobody knows what a node needs that does not answer.
+    if (own !== undefined && own.overview === undefined && why === undefined) throw notWell([own]);
     if (own === undefined || why === undefined) {
       onProgress({ node: node.name, state: 'needs nothing' });
       continue;
@@ -75,7 +77,9 @@ async function awaitLeft(parts: RollParts): Promise<void> {
   const name = turn?.left?.startsWith(WORK) ? turn.left.slice(WORK.length) : undefined;
   const node = plan.nodes.find((one) => one.name === name);
   // Whoever names that node wants it restarted, not awaited.
-  if (node !== undefined && node.name !== wish.node) await back(parts, { node });
+  if (node === undefined || node.name === wish.node) return;
+  await back(parts, { node });
+  await caughtUp(parts, node);
 }
 
 /**

@@ -15,6 +15,7 @@ import {
   DescribeVolumesCommand,
   EC2Client,
   ModifyLaunchTemplateCommand,
+  ModifyVolumeCommand,
   type RequestLaunchTemplateData,
 } from '@aws-sdk/client-ec2';
 import { CreateSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
@@ -55,6 +56,11 @@ beforeAll(async () => {
   target = await environmentTarget(TEST, { contact: undefined });
 }, MOTO_START_MS_MAX);
 afterAll(() => moto?.stop());
+
+async function ownVolumes() {
+  const Filters = [{ Name: 'tag:picl-idp:volume', Values: ['test/ring-1'] }];
+  return (await new EC2Client({ region: REGION }).send(new DescribeVolumesCommand({ Filters }))).Volumes ?? [];
+}
 
 /** What a deploy makes of a ring node: a group without a machine, under the tag by which people find it. */
 async function createGroup(tag: string, name: string): Promise<void> {
@@ -191,9 +197,7 @@ describe('a machine', () => {
     'gets a volume of its own snapshot, also while an empty one waits',
     async () => {
       const ec2 = new EC2Client({ region: REGION });
-      const Filters = [{ Name: 'tag:picl-idp:volume', Values: ['test/ring-1'] }];
-      const own = async () => (await ec2.send(new DescribeVolumesCommand({ Filters }))).Volumes ?? [];
-      const [{ VolumeId, Tags } = {}] = await own();
+      const [{ VolumeId, Tags } = {}] = await ownVolumes();
       const { SnapshotId } = await ec2.send(
         new CreateSnapshotCommand({ VolumeId, TagSpecifications: [{ ResourceType: 'snapshot', Tags }] }),
       );
@@ -202,7 +206,35 @@ describe('a machine', () => {
         ['ring-1', [{ id: SnapshotId, at: expect.any(Number) }]],
       ]);
       await target.openHosts().newVolume(nodeOf('ring-1'), SnapshotId);
-      expect(await own()).toMatchObject([{ SnapshotId }]);
+      expect(await ownVolumes()).toMatchObject([{ SnapshotId }]);
+    },
+    MS_MAX,
+  );
+
+  test(
+    'keeps its volume when EC2 makes no other, and gets no smaller one than it was grown to',
+    async () => {
+      const ec2 = new EC2Client({ region: REGION });
+      const [before] = await ownVolumes();
+      await ec2.send(new ModifyVolumeCommand({ VolumeId: before?.VolumeId, Size: 300 }));
+      const hosts = target.openHosts();
+      await expect(hosts.newVolume(nodeOf('ring-1'), 'snap-00000000')).rejects.toThrow('no new volume of ring-1');
+      expect(await ownVolumes()).toMatchObject([{ VolumeId: before?.VolumeId }]);
+      await hosts.newVolume(nodeOf('ring-1'));
+      expect(await ownVolumes()).toMatchObject([
+        { Size: 300, VolumeId: expect.not.stringMatching(`${before?.VolumeId}`) },
+      ]);
+    },
+    MS_MAX,
+  );
+
+  test(
+    'that has left has no machine, and no volume that one would take',
+    async () => {
+      const hosts = target.openHosts();
+      await hosts.retire(nodeOf('ring-1'));
+      await expect(hosts.machine(nodeOf('ring-1'))).rejects.toThrow('it has no machine');
+      expect(await ownVolumes()).toEqual([]);
     },
     MS_MAX,
   );

@@ -52,7 +52,7 @@ function ringWithout(absent: readonly string[], replicas: { claims: Replicas; ro
         return { state: 'done' };
       },
     },
-    { admit, machine: ring.hosts.machine },
+    { admit, machine: ring.hosts.machine, retire: async ({ name }) => void did.push(`${name} ends`) },
   );
   const session: RingSession = {
     read: async (cql, [keyspace] = []) => {
@@ -117,7 +117,7 @@ test('a witness has no replicas before it leaves', async () => {
   const [witness] = PLAN.nodes.slice(-1);
   if (witness === undefined) throw new RangeError('the plan has no witness');
   await removeNode({ ...parts, node: witness });
-  expect(did).toEqual(['claims in {east:3,west:1}', 'ring-5 leaves']);
+  expect(did).toEqual(['claims in {east:3,west:1}', 'ring-5 leaves', 'ring-5 ends']);
 });
 
 test('the only node of a rack stays', async () => {

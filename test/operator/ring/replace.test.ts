@@ -91,6 +91,25 @@ test('a run that was stopped while the node streamed is gone on with, though the
 });
 
 test.each([
+  ['empty', false, 'repair own of ring-1 without it'],
+  [undefined, true, 'new volume'],
+] as const)(
+  'the record of a stopped run does not count when the volume is %s again',
+  async (volume, newVolume, first) => {
+    const { did, ended } = await replace({
+      volume,
+      newVolume,
+      left: 'ring replace ring-2: misses what was written meanwhile',
+    });
+    expect({ first: did[0], last: did.slice(-2), ended }).toEqual({
+      first,
+      last: ['admit as replace', 'repair own of ring-2'],
+      ended: 'done',
+    });
+  },
+);
+
+test.each([
   ['has its rows', 'has-rows', 'ring-2 has its rows; --new-volume gives it an empty one all the same'],
   [
     'does not answer',

@@ -28,7 +28,8 @@ async function replayed(...entries: readonly object[]) {
       }),
     );
   const account = await store.sealedAccountByUid(before.uid, { clientAddress: 'test' });
-  return { did, before, account, leastAtServices: (await store.findUser(user)).user?.generation };
+  const told = (await store.eventsAfter(undefined, 10)).map(({ kind }) => kind);
+  return { did, told, before, account, leastAtServices: (await store.findUser(user)).user?.generation };
 }
 
 test('a password that was replaced since is dead, its keys stay, and token servers refuse what it had signed', async () => {
@@ -52,6 +53,7 @@ test('the password that the backup has stays, and so does an account whose neigh
 test('an account that was deleted since is gone, at token servers too, whatever comes after', async () =>
   expect(await replayed({ kind: 'delete' }, { kind: 'verified' }, { kind: 'delete' })).toMatchObject({
     did: ['deleted', undefined, undefined],
+    told: ['delete'],
     account: undefined,
     leastAtServices: 2n ** 63n - 1n,
   }));

@@ -72,7 +72,11 @@ function simulateVolumes({ members = PLAN.nodes.map(({ address }) => address) } 
     const backups = new Map(PLAN.nodes.slice(0, 4).map(({ name }) => [name, { id, at: 0 }]));
     return restoreRing(
       { at: 20 * DAY_MS, backups },
-      { ...parts, close: async () => does('close'), open: async ({ nodes }) => does(`open ${nodes.length}`) },
+      {
+        ...parts,
+        close: async ({ wasClosed }) => does(wasClosed ? 'close what is left' : 'close'),
+        open: async ({ nodes }) => does(`open ${nodes.length}`),
+      },
     );
   };
   return { did, warnings, volumes, parts, restore };
@@ -106,6 +110,13 @@ test.each(WHOLE.flatMap((step, deeds) => ['monday', 'sunday'].map((night) => ({ 
     expect(did.slice(-6)).toEqual(WHOLE.slice(-6));
   },
 );
+
+test('a run that was stopped when one region had its backups does not need that region to say its last events', async () => {
+  const { did, restore } = simulateVolumes();
+  await expect(restore('monday', { deeds: WHOLE.indexOf('volume ring-4') })).rejects.toThrow('stopped');
+  await restore('monday');
+  expect(did.filter((what) => what.startsWith('close'))).toEqual(['close', 'close what is left']);
+});
 
 test('nobody else opens a ring that is half restored', async () => {
   const { parts, restore } = simulateVolumes();

@@ -119,6 +119,14 @@ test('a node without a machine only needs one', async () => {
   expect({ raised, renewed: ring.renewed }).toEqual({ raised: 1, renewed: [] });
 });
 
+test('a node that does not say what it needs is not passed over', async () => {
+  const ring = simulateRing();
+  const hosts = { ...ring.hosts, machine: () => Promise.reject(new Error('Rate exceeded')) };
+  const plan = { ...PLAN, nodes: PLAN.nodes.slice(0, 1) };
+  const parts = { plan, hosts, clock: ring.clock, wish: {}, turn: undefined, onProgress: () => undefined };
+  await expect(rollRing(parts)).rejects.toThrow('ring-1: Rate exceeded');
+});
+
 test('a node that nobody planned is refused', async () => {
   await expect(roll(simulateRing(), { node: 'ring-9' })).rejects.toThrow(
     '--node: got "ring-9", allowed: ring-1, ring-2, ring-3, ring-4, ring-5',
