@@ -1,7 +1,7 @@
 /** Where the services of a release log: each in a folder of its own, which it alone writes to and log agents read. Needs root. */
 
 import { spawnSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -14,6 +14,7 @@ const WITHOUT_FOLDER = [
   'picl-idp-log-agent.service',
   'picl-idp-log-cleaner.service',
 ];
+const TMPFILES = readFileSync(join(UNITS_FOLDER, 'picl-idp.tmpfiles.conf'), 'utf8');
 const SERVICE_ID = 61_001;
 const OTHER_ID = 61_002;
 
@@ -32,6 +33,10 @@ test.each(serviceNames().filter((name) => !WITHOUT_FOLDER.includes(name)))(
     expect(unit.get('LogsDirectory')).toEqual([`picl-idp/${role}`]);
     expect(unit.get('LogsDirectoryMode')).toEqual(['0750']);
     expect([unit.get('StandardOutput'), unit.get('StandardError')]).toEqual([['journal'], ['journal']]);
+    // One that systemd has to give to the user loses the rights of adm, and no line of it is ever sent.
+    const [user] = unit.get('User') ?? [];
+    if (user !== undefined)
+      expect(TMPFILES).toMatch(new RegExp(`^d +/var/log/picl-idp/${role} +0750 ${user} ${user}$`, 'm'));
   },
 );
 
@@ -44,22 +49,19 @@ function canRead(file: string, group: string | undefined): boolean {
 
 test('what a service writes into its folder is read by members of adm, and by nobody else', () => {
   const logs = join(folder, 'picl-idp');
-  const lines = readFileSync(join(UNITS_FOLDER, 'picl-idp.tmpfiles.conf'), 'utf8').split('\n');
-  const own = lines.filter((line) => line.includes(' /var/log/picl-idp '));
+  const lines = TMPFILES.split('\n');
+  const own = lines.filter((line) => line.includes(' /var/log/picl-idp'));
   expect(own.length).toBeGreaterThan(0);
   const configuration = join(folder, 'tmpfiles.conf');
-  writeFileSync(configuration, own.map((line) => `${line.replace('/var/log/picl-idp', logs)}\n`).join(''));
+  const here = (line: string) =>
+    line.replace('/var/log/picl-idp', logs).replace(/ 0750 .*/, ` 0750 ${SERVICE_ID} ${SERVICE_ID}`);
+  writeFileSync(configuration, own.map((line) => `${here(line)}\n`).join(''));
   expect(spawnSync('systemd-tmpfiles', ['--create', configuration], { encoding: 'utf8' })).toMatchObject({
     status: 0,
     stderr: '',
   });
 
-  // As systemd makes it for a unit with `LogsDirectory`.
-  const role = join(logs, 'webhead');
-  mkdirSync(role, { mode: 0o750 });
-  chmodSync(role, 0o750);
-  chownSync(role, SERVICE_ID, SERVICE_ID);
-  const file = join(role, 'lines.log');
+  const file = join(logs, 'webhead', 'lines.log');
   const writing = ['sh', '-c', `umask 0027; echo a line > ${file}`];
   const identity = [`--reuid=${SERVICE_ID}`, `--regid=${SERVICE_ID}`, '--clear-groups'];
   expect(spawnSync('setpriv', [...identity, ...writing], { encoding: 'utf8' })).toMatchObject({
