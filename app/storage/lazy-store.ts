@@ -15,6 +15,9 @@ const RETRY_MS = 250;
 const LOG_EVERY_MS = 60_000;
 /** How long a call waits for a store that is being opened. */
 const WAIT_MS_MAX = 2000;
+/** So many such waits: opening a ring waits for each of its nodes that is away. */
+const FIRST_WAITS_MAX = 6;
+const OPENING = 'the store is being opened';
 
 interface LazyStoreOptions {
   readonly now: () => number;
@@ -57,7 +60,7 @@ export function createLazyStore<Store extends Closable>(
     if (opening === undefined && now() - failure.at < failure.retryMs) throw failure.refusal;
     opening ??= openOnce();
     return withTimeout(opening, WAIT_MS_MAX).catch((error: unknown) => {
-      throw error instanceof StoreUnavailable ? error : new StoreUnavailable('the store is being opened');
+      throw error instanceof StoreUnavailable ? error : new StoreUnavailable(OPENING);
     });
   };
 
@@ -82,6 +85,20 @@ export function createLazyStore<Store extends Closable>(
       return method;
     },
   });
+}
+
+/**
+ * Opens a lazy store now, and resolves when that has succeeded or failed, or after 12 s. For a service that is about to listen: its balancer
+ * asks nothing of the store, and would send it people while it still connects.
+ */
+export async function awaitFirstAttempt(store: { ping(): Promise<unknown> }): Promise<void> {
+  for (let wait = 0; wait < FIRST_WAITS_MAX; wait += 1) {
+    const isOpening = await store.ping().then(
+      () => false,
+      (error: unknown) => error instanceof StoreUnavailable && error.message === OPENING,
+    );
+    if (!isOpening) return;
+  }
 }
 
 /** The error for callers. The full reason is logged once; callers get only the part that anybody may read. */

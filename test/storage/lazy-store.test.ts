@@ -3,7 +3,7 @@
 import { expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { StoreUnavailable } from '../../app/storage/errors.ts';
-import { createLazyStore } from '../../app/storage/lazy-store.ts';
+import { awaitFirstAttempt, createLazyStore } from '../../app/storage/lazy-store.ts';
 
 function make({ failures = 0, retryMsMax = 250 } = {}) {
   const counts = { opened: 0, closed: 0 };
@@ -121,3 +121,21 @@ test('it is no promise: awaiting it opens nothing', async () => {
   await store;
   expect(counts.opened).toBe(0);
 });
+
+test.each([
+  ['opens', async () => undefined],
+  ['fails', () => Promise.reject(new Error('no ring'))],
+])(
+  'a service that starts waits for a first attempt that %s, also for longer than a request would',
+  async (_how, end) => {
+    let hasEnded = false;
+    const open = async () => {
+      await new Promise((resolve) => setTimeout(resolve, 2100));
+      hasEnded = true;
+      await end();
+      return { ping: async () => undefined, close: async () => undefined };
+    };
+    await awaitFirstAttempt(createLazyStore(open, { now: Date.now, log: pino({ enabled: false }) }));
+    expect(hasEnded).toBe(true);
+  },
+);
