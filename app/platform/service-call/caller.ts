@@ -63,6 +63,11 @@ interface ServiceCallerOptions {
 const CONTENT_TYPE = 'application/json';
 const ANSWER_BYTES_MAX = 1_048_576;
 const NONCE_BYTES = 9;
+/**
+ * The kernel probes a connection that is idle for so long, and closes it after ten seconds without an answer. Else each one to a balancer's address
+ * in a lost zone would stay for a minute, and cost a request.
+ */
+const PROBED_AFTER_MS = 3000;
 
 export function createServiceCaller(options: ServiceCallerOptions): ServiceCaller {
   const { url, secrets, connectionsMax, callsMax, timeoutMs, authorityFile, contact } = options;
@@ -75,6 +80,7 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
   let nonces = 0;
   const connect = buildConnector({
     timeout: timeoutMs,
+    keepAliveInitialDelay: PROBED_AFTER_MS,
     ...(contact === undefined ? {} : { servername: hostname }),
     // Keep the authorities from NODE_EXTRA_CA_CERTS: the `ca` option would replace them.
     ...(authorityFile === undefined
