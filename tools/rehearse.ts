@@ -1,6 +1,6 @@
 /** `npm run rehearse`: boots a synthesized environment on this machine, and asks one that runs. */
 
-import { Argument, Command, InvalidArgumentError, Option } from 'commander';
+import { Argument, Command, InvalidArgumentError } from 'commander';
 import { explain } from '../app/operator/explain.ts';
 import { EXIT_FAULT, jsonOption } from '../app/operator/options.ts';
 import { assemblyOption } from '../operator/options.ts';
@@ -9,6 +9,7 @@ import { enter, logsOf } from './rehearse/console/enter.ts';
 import { pictureOf } from './rehearse/console/picture.ts';
 import type { ConsoleRequest, Status } from './rehearse/console/protocol.ts';
 import { type DeployOptions, deployOver } from './rehearse/deploy-over.ts';
+import { addSystemFolders } from './rehearse/host-needs.ts';
 import type { Credentials } from './rehearse/journey.ts';
 import { type StartOptions, start } from './rehearse/start.ts';
 
@@ -20,8 +21,7 @@ const program = new Command('npm run rehearse --')
       'The other commands are for another terminal, while it runs.',
   )
   .option('--environment <name>', 'which one', 'loadtest')
-  .option('--only <region>', 'of the other region its ring nodes alone')
-  .addOption(new Option('--without-ring <region>', 'the services of one region, whose ring never rises').hideHelp())
+  .option('--only <region>', 'the primary one: of the other region its ring nodes alone')
   .option('--keep', 'keep volumes and secrets for the next start, which is quicker', false)
   .addOption(assemblyOption())
   .addOption(jsonOption())
@@ -107,11 +107,12 @@ program
   );
 program
   .command('deploy')
-  .description('Deploys the templates over those that run: machines that changed roll.')
-  .addOption(assemblyOption())
+  .description('Deploys the templates of the working tree over those that run: machines that changed roll.')
+  .option('--assembly <folder>', 'these templates in their place, as `npm run synth` wrote them')
   .option('--region <region>', 'the stacks of this one alone')
   .action((options: DeployOptions) => finish(deployOver(options, (line) => console.log(line))));
 
+addSystemFolders();
 await program.parseAsync();
 
 async function finish(done: Promise<unknown>): Promise<void> {

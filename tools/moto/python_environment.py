@@ -16,7 +16,8 @@ def make_environment(folder: str, packages: list[str]) -> str:
 
     python = os.path.join(folder, "bin", "python")
     os.makedirs(os.path.dirname(folder), exist_ok=True)
-    with open(f"{folder}.lock", "w") as lock:
+    # Only read: the lock may be root's, after a command that was run with sudo.
+    with open(os.open(f"{folder}.lock", os.O_RDONLY | os.O_CREAT, 0o644)) as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if os.path.exists(python):
             return python

@@ -11,8 +11,6 @@ import type { World } from './world.ts';
 
 /** Ring nodes that are raised at once, after the first: all that are left in two regions. */
 const AT_ONCE = '5';
-/** Of the first start: the stacks and their secrets. */
-export const STEPS_WITHOUT_RING = 4;
 const WELL_MS_MAX = 180_000;
 const ANSWER_MS_MAX = 5000;
 const POLL_MS = 1000;
@@ -53,7 +51,10 @@ export function firstStart(
     name: `npx picl-idp doctor ${name} --fix`,
     run: (say) => operator.picl(['doctor', name, '--fix', '--assembly', assembly], say),
   };
-  if (secrets.length === 0) return [doctor, deploy('*', wanted)];
+  if (secrets.length === 0) {
+    const heartbeat = `https://${environment.accountsName}/__heartbeat__`;
+    return [doctor, deploy('*', wanted), { name: 'the machine answers', run: () => untilWell([heartbeat]) }];
+  }
   return [
     doctor,
     deploy('*-secrets', first),
@@ -75,16 +76,20 @@ export function firstStart(
         await operator.picl(['cluster', 'init', name, '--contact', contact, '--at-once', AT_ONCE], say);
       },
     },
-    { name: 'services find the ring', run: () => untilWell(world, only) },
+    { name: 'services find the ring', run: () => untilWell(checkedUrls(world, only)) },
   ];
 }
 
-/** They look for it once a minute at most. Names are asked as Route 53 asks them. */
-async function untilWell({ registry }: World, only = ''): Promise<void> {
-  const urls = registry.ofType('AWS::Route53::HealthCheck').flatMap(({ declared }) => {
+/** What Route 53 asks. */
+function checkedUrls({ registry }: World, only = ''): readonly string[] {
+  return registry.ofType('AWS::Route53::HealthCheck').flatMap(({ declared }) => {
     const { FullyQualifiedDomainName: host, ResourcePath: path } = members(declared['HealthCheckConfig']);
     return typeof host === 'string' && host.startsWith(only) ? `https://${host}${path}` : [];
   });
+}
+
+/** Services look for their ring once a minute at most. */
+async function untilWell(urls: readonly string[]): Promise<void> {
   const deadline = Date.now() + WELL_MS_MAX;
   for (const url of new Set(urls)) {
     while (!(await isWell(url))) {

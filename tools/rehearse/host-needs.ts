@@ -39,6 +39,11 @@ export interface Host {
   readonly missingPackages: readonly string[];
 }
 
+/** Has this process, and all that it starts, find the programs that `readHost` finds. */
+export function addSystemFolders(): void {
+  process.env['PATH'] = programFolders().join(delimiter);
+}
+
 /** @param folder an existing one, on the disk that the rehearsal writes to. */
 export function readHost(folder: string): Host {
   const { bavail, bsize } = statfsSync(folder);
@@ -76,9 +81,14 @@ function inGiB(bytes: number): string {
   return (bytes / GIB).toFixed(1);
 }
 
+function programFolders(): readonly string[] {
+  return [...new Set([...(process.env['PATH'] ?? '').split(delimiter), ...SYSTEM_FOLDERS])];
+}
+
 function isThere(brought: string): boolean {
-  const folders = [...(process.env['PATH'] ?? '').split(delimiter), ...SYSTEM_FOLDERS];
-  return brought.startsWith('/') ? isReadable(brought) : folders.some((folder) => isReadable(join(folder, brought)));
+  return brought.startsWith('/')
+    ? isReadable(brought)
+    : programFolders().some((folder) => isReadable(join(folder, brought)));
 }
 
 function isReadable(path: string): boolean {

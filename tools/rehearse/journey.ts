@@ -80,12 +80,20 @@ async function syncByCertificate(client: AccountsClient, { sessionToken, kB, tok
   const keyPair: BrowserIdKeyPair = await makeBrowserIdKeyPair();
   const request = { publicKey: keyPair.publicKey, durationMs: HOUR_MS };
   const certificate = await step('got a certificate', () => client.signCertificate(sessionToken, request));
-  const claims = { certificate, audience: new URL(tokensUrl).origin, expiresAt: Date.now() + MINUTE_MS };
+  const headers = await syncHeaders(keyPair, { certificate, kB, tokensUrl, lastsMs: MINUTE_MS });
+  await step('got a token of Sync for an assertion', () => askTokenServer(tokensUrl, headers));
+}
+
+/** The headers by which somebody with a certificate asks for a token of Sync. */
+export async function syncHeaders(
+  keyPair: BrowserIdKeyPair,
+  { certificate, kB, tokensUrl, lastsMs }: Pick<Way, 'kB' | 'tokensUrl'> & { certificate: string; lastsMs: number },
+): Promise<Readonly<Record<string, string>>> {
+  const claims = { certificate, audience: new URL(tokensUrl).origin, expiresAt: Date.now() + lastsMs };
   const assertion = await makeBackedAssertion(keyPair, claims);
   // Which keys encrypt the data: other ones mean other data.
   const clientState = createHash('sha256').update(kB, 'hex').digest('hex').slice(0, 32);
-  const headers = { authorization: `BrowserID ${assertion}`, 'x-client-state': clientState };
-  await step('got a token of Sync for an assertion', () => askTokenServer(tokensUrl, headers));
+  return { authorization: `BrowserID ${assertion}`, 'x-client-state': clientState };
 }
 
 async function syncByAccessToken(client: AccountsClient, { sessionToken, kB, tokensUrl, step }: Way): Promise<void> {

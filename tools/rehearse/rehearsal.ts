@@ -8,6 +8,7 @@ import { createDeployment } from '../trial/deploy.ts';
 import { prepareAccount } from '../trial/try-deploy.ts';
 import { createAuthority } from './authority.ts';
 import { type Aws, openAws } from './aws/aws.ts';
+import { rememberInstances } from './aws/remembered.ts';
 import { openBalancers } from './balancers/balancers.ts';
 import { keepSecrets } from './kept.ts';
 import { openMachines } from './machines/machines.ts';
@@ -53,7 +54,7 @@ export async function openRehearsal({
   only,
 }: RehearsalOptions): Promise<Rehearsal> {
   const { account } = placeOf(wanted);
-  const moto = await startMoto({ accountId: account, managedPolicies: true });
+  const moto = rememberInstances(await startMoto({ accountId: account, managedPolicies: true }));
   await prepareAccount(moto, wanted, [environment.publicZone]);
   const deployment = createDeployment(moto, (changed) => refreshes.follow(changed));
   const authority = await createAuthority();
@@ -82,14 +83,17 @@ export async function openRehearsal({
     await follow();
   };
   const stacks = createStacks(deployment, settle);
-  const refreshes: Refreshes = createRefreshes(world, { balancers, settle, say: stacks.say, only });
+  const refreshes: Refreshes = createRefreshes(world, { balancers, network, settle, say: stacks.say, only });
   const keep = inTurns(() => keepSecrets(world, folder));
   const aws = await openAws(world, {
     machines,
     balancers,
     deployment: stacks,
     refreshes,
-    onCall: ({ operation }) => void (operation === 'PutSecretValue' && keep().catch(tell)),
+    onCall: (call) => {
+      moto.noteCall(call);
+      if (call.operation === 'PutSecretValue') keep().catch(tell);
+    },
   });
   const operator = openOperatorPlace(world, { machines, authorityFile });
   return {

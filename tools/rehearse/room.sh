@@ -23,7 +23,7 @@ exec 9>&-
 
 # The script's own words reach the inner shell as parameters, never as text that it would read.
 # shellcheck disable=SC2016
-exec setpriv --pdeathsig KILL \
+exec setpriv --pdeathsig KILL setsid \
   unshare --mount --net --pid --uts --ipc --cgroup --fork --kill-child --mount-proc --propagation private \
   bash -c '
     set -euo pipefail
@@ -41,5 +41,7 @@ exec setpriv --pdeathsig KILL \
     mount --move "$keep" /run/rehearsal
     rmdir "$keep"
     ip link set lo up
+    # Where the kernel shares processors by sessions, each unit of each machine has one, and all of AWS this one alone: metadata would come too late.
+    [ ! -w /proc/self/autogroup ] || echo -10 >/proc/self/autogroup || true
     exec "$@"
   ' room "$folder" "$@"

@@ -61,7 +61,8 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
     const faults = await deployment.deploy([stack]);
     const entry = entryOf(stack, deployment);
     entry.outputs = deployment.outputsOf(stack);
-    tell(entry, 'CREATE_COMPLETE');
+    if (faults.length === 0) tell(entry, 'CREATE_COMPLETE');
+    else tell(entry, 'CREATE_FAILED', faultsText(faults));
     // Its machines boot at once.
     await onChange();
     return { entry, faults };

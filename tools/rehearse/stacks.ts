@@ -34,11 +34,11 @@ export function createStacks(deployment: Deployment, onChange: () => Promise<voi
         entries.push(created.entry);
         faults.push(...created.faults);
         say(`made ${stack.name}`);
-      } else if (!isSame(entry.assembled, stack)) {
+      } else if (entry.status === 'CREATE_FAILED' || !isSame(entry.assembled, stack)) {
         say(`changes ${stack.name}`);
         await steps.update(entry, stack);
         say(`changed ${stack.name}`);
-      }
+      } else say(`${stack.name} has no changes`);
     }
     return faults;
   };
@@ -72,15 +72,6 @@ export function createStacks(deployment: Deployment, onChange: () => Promise<voi
       if (faults.length > 0) throw new Error(`the model of AWS refuses:\n${faultsText(faults)}`);
     },
   };
-}
-
-/** The stacks of one region that need none of another. */
-export function ofRegion(stacks: readonly AssembledStack[], region: string): readonly AssembledStack[] {
-  const chosen = new Set<string>();
-  for (const stack of stacksInOrder(stacks)) {
-    if (stack.region === region && stack.dependencies.every((one) => chosen.has(one))) chosen.add(stack.name);
-  }
-  return stacks.filter(({ name }) => chosen.has(name));
 }
 
 /** Of a stack whose template is the same nothing is asked, even where what it imports has changed. */

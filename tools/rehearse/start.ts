@@ -6,9 +6,11 @@ import { chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, sta
 import { join, resolve } from 'node:path';
 import { readAssembly, stacksOf } from '../../operator/assembly.ts';
 import type { TemplatesOptions } from '../../operator/options.ts';
+import { primaryRegion } from '../../regions/derived.ts';
+import { loadEnvironment } from '../../regions/environments.ts';
 import { startMoto } from '../moto/moto.ts';
 import { fetchOpenSearch } from '../opensearch/server.ts';
-import { FOLDER, isRunning, writePid } from './console/place.ts';
+import { claimPlace, FOLDER, writePid } from './console/place.ts';
 import { readHost, unmetNeeds } from './host-needs.ts';
 import { prepareImages } from './images/images.ts';
 import { innerProcess, openRoom } from './room.ts';
@@ -17,7 +19,6 @@ export interface StartOptions extends TemplatesOptions {
   readonly environment: string;
   readonly only?: string;
   readonly keep: boolean;
-  readonly withoutRing?: string;
 }
 
 const CACHE = resolve('.cache/rehearsal');
@@ -27,12 +28,15 @@ export const IMAGES = `${CACHE}/images`;
 const ONCE = 'once-';
 
 /** Ends when the rehearsal does. */
-export async function start({ environment, only, keep, withoutRing, assembly, json }: StartOptions): Promise<void> {
+export async function start({ environment, only, keep, assembly, json }: StartOptions): Promise<void> {
   makeCache();
   const unmet = unmetNeeds(readHost(CACHE));
   if (unmet.length > 0) throw new Error(unmet.join('\n'));
-  if (isRunning()) throw new Error('a rehearsal runs already, and a machine has room for one: end it by Ctrl-C there');
+  await claimPlace();
   const stacks = stacksOf(readAssembly(assembly), environment);
+  const { name: primary } = primaryRegion(loadEnvironment(environment));
+  if (only !== undefined && only !== primary)
+    throw new RangeError(`--only: got "${only}", allowed: ${primary}, which has the search and the mail sink`);
   const say = (line: string) => console.log(json ? JSON.stringify({ line }) : line);
   const images = await prepareImages(stacks, { assembly, folder: IMAGES, onProgress: say });
   if (images.size === 0) {
@@ -50,7 +54,6 @@ export async function start({ environment, only, keep, withoutRing, assembly, js
     ...['--environment', environment, '--assembly', assembly, '--folder', folder],
     ...['--images', JSON.stringify(Object.fromEntries(images))],
     ...(only === undefined ? [] : ['--only', only]),
-    ...(withoutRing === undefined ? [] : ['--without-ring', withoutRing]),
     ...(json ? ['--json'] : []),
   ];
   const room = openRoom(FOLDER, supervisor);

@@ -4,14 +4,17 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { explain } from '../../app/operator/explain.ts';
 import { readAssembly, stacksOf } from '../../operator/assembly.ts';
+import { servingRegions } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
 import { createCommands } from './console/commands.ts';
-import { SOCKET } from './console/protocol.ts';
+import { countOf, pictureOf } from './console/picture.ts';
+import { SOCKET, type Status } from './console/protocol.ts';
 import { serveConsole } from './console/server.ts';
-import { firstStart, STEPS_WITHOUT_RING } from './first-start.ts';
+import { firstStart } from './first-start.ts';
 import { openRehearsal } from './rehearsal.ts';
 import { SHARED_FOLDER } from './room.ts';
-import { ofRegion } from './stacks.ts';
+
+const COUNT_EVERY_MS = 10_000;
 
 const { values } = parseArgs({
   options: {
@@ -19,8 +22,6 @@ const { values } = parseArgs({
     assembly: { type: 'string', default: 'cdk.out' },
     /** Root folders of the images, as JSON: by the parameter that launch templates resolve. */
     images: { type: 'string', default: '{}' },
-    /** Only this region, without its ring: its services answer whatever needs no store. For tests of what happens to machines. */
-    'without-ring': { type: 'string' },
     /** Where volumes lie. */
     folder: { type: 'string', default: '' },
     /** The only region whose services run. */
@@ -45,10 +46,7 @@ for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) {
   });
 }
 
-const stacksIn = (assembly: string) => {
-  const all = stacksOf(readAssembly(assembly), values.environment);
-  return values['without-ring'] === undefined ? all : ofRegion(all, values['without-ring']);
-};
+const stacksIn = (assembly: string) => stacksOf(readAssembly(assembly), values.environment);
 const wanted = stacksIn(values.assembly);
 const environment = loadEnvironment(values.environment);
 const images = new Map(Object.entries(JSON.parse(values.images) as Record<string, string>));
@@ -62,10 +60,15 @@ const rehearsal = await openRehearsal({
 
 let step: string | undefined;
 let isReady = false;
-const server = serveConsole(
-  join(SHARED_FOLDER, SOCKET),
-  createCommands({ rehearsal, environment, images, stacksIn, progress: () => ({ isReady, step }) }),
-);
+const commands = createCommands({ rehearsal, environment, images, stacksIn, progress: () => ({ isReady, step }) });
+const server = serveConsole(join(SHARED_FOLDER, SOCKET), commands);
+const status = async () => (await commands({ command: 'status' }, say)) as Status;
+let counted = countOf([]);
+const counting = setInterval(async () => {
+  const count = countOf((await status()).machines);
+  if (count !== counted) say(`  ${count}`);
+  counted = count;
+}, COUNT_EVERY_MS);
 try {
   const steps = firstStart(rehearsal, {
     environment,
@@ -74,7 +77,7 @@ try {
     folder: values.folder,
     only: values.only,
   });
-  for (const one of values['without-ring'] === undefined ? steps : steps.slice(0, STEPS_WITHOUT_RING)) {
+  for (const one of steps) {
     step = one.name;
     say(`$ ${one.name}`);
     await Promise.race([one.run((line) => say(`  ${line}`)), ended.promise]);
@@ -83,14 +86,26 @@ try {
   if (!isEnding) {
     step = undefined;
     isReady = true;
+    if (!values.json) console.log(['', ...pictureOf(await status()), '', ...firstCommands(), ''].join('\n'));
     say('ready');
   }
 } catch (error) {
   // What runs stays, to be looked into.
   say(`FAULT in ${step}: ${explain(error)}`);
 }
+clearInterval(counting);
 await ended.promise;
 say('ends');
 server.close();
 await rehearsal.close();
 process.exit();
+
+function firstCommands(): readonly string[] {
+  const regions = values.only === undefined ? servingRegions(environment).map(({ name }) => name) : [values.only];
+  return [
+    'In another terminal, as root:',
+    ...regions.map((region) => `  npm run rehearse -- sign-up ${region}`),
+    '  npm run rehearse -- --help',
+    'Ctrl-C here ends it.',
+  ];
+}

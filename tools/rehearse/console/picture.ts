@@ -19,6 +19,12 @@ export function pictureOf(status: Status): readonly string[] {
   ];
 }
 
+/** One line, for a start that is under way. */
+export function countOf(machines: readonly MachineStatus[]): string {
+  const waiting = machines.filter(({ health }) => health === 'initial' || health === 'unhealthy');
+  return `machines: ${machines.length} run, ${waiting.length} of them not well yet`;
+}
+
 function regionLines(region: string, machines: readonly MachineStatus[], lost: readonly string[]): readonly string[] {
   const zones = [...new Set(machines.map(({ zone }) => zone))].sort();
   const columns = zones.map((zone) =>

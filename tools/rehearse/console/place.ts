@@ -1,6 +1,8 @@
 /** Where a running rehearsal is found from outside of its room. */
 
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 
 /** Only root may enter it. A machine of many cores has room for another rehearsal, which the variable gives a folder of its own. */
@@ -22,10 +24,15 @@ export function readPid(): number {
   }
 }
 
-export function isRunning(): boolean {
-  try {
-    return readPid() > 0;
-  } catch {
-    return false;
-  }
+/**
+ * Makes this process the one rehearsal of the folder. The kernel forgets an abstract socket with its process, however that ends.
+ * @throws Error when another one is, also while that still makes its images
+ */
+export async function claimPlace(): Promise<void> {
+  const claim = createServer((socket) => socket.destroy())
+    .listen(`\0${FOLDER}`)
+    .unref();
+  await once(claim, 'listening').catch((cause: unknown) => {
+    throw new Error('a rehearsal runs already, and a machine has room for one: end it by Ctrl-C there', { cause });
+  });
 }

@@ -14,7 +14,9 @@ export function serveConsole(path: string, commands: Commands): Server {
   return createServer((socket) => {
     const answer = (one: Answer) => void (socket.writable && socket.write(`${JSON.stringify(one)}\n`));
     socket.on('error', () => socket.destroy());
-    createInterface({ input: socket }).once('line', async (line) => {
+    // The lines repeat each error of their socket, which without a listener would end the rehearsal.
+    const lines = createInterface({ input: socket }).on('error', () => undefined);
+    lines.once('line', async (line) => {
       try {
         const request = requestSchema.parse(JSON.parse(line));
         answer({ done: (await commands(request, (said) => answer({ line: said }))) ?? null });

@@ -46,7 +46,7 @@ export async function replaceInstance(
 
 /** Has a step start its machine in the subnet of the group with the fewest: moto takes whichever subnet the group has first at that moment. */
 export async function startInNextSubnet(
-  { moto, network }: Pick<World, 'moto'> & { readonly network?: Pick<Network, 'isLost'> },
+  { moto, network }: Pick<World, 'moto'> & { readonly network: Pick<Network, 'isLost'> },
   { region, group, others }: { readonly region: string; readonly group: Group; readonly others: readonly Instance[] },
   start: () => Promise<void>,
 ): Promise<void> {
@@ -55,7 +55,7 @@ export async function startInNextSubnet(
   const next = subnetForNext(
     subnets,
     others.flatMap(({ interfaces: [first] }) => first?.subnetId ?? []),
-    (subnetId) => network?.isLost(subnetId) === true,
+    (subnetId) => network.isLost(subnetId),
   );
   const order = (identifier: string) => {
     const parameters = { AutoScalingGroupName, VPCZoneIdentifier: identifier };

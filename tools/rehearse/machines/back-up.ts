@@ -2,11 +2,11 @@
 
 import * as z from 'zod';
 import type { World } from '../world.ts';
-import { runInside } from './command.ts';
+import { command } from './command.ts';
+import { whileFrozen } from './container.ts';
 import type { Fleet } from './fleet.ts';
 import type { Volumes } from './volumes.ts';
 
-const FREEZE_SECONDS_MAX = 60;
 const tagsSchema = z.object({ Tags: z.array(z.object({ Key: z.string(), Value: z.string() })) });
 
 export async function backUp(
@@ -18,19 +18,17 @@ export async function backUp(
     const [leader, volumeId] = [local?.leader, local?.volumeIds[0]];
     if (tags['picl-idp:role'] !== 'ring-node' || leader === undefined || volumeId === undefined) continue;
     const ask = (operation: string, parameters: object) => moto.call({ service: 'ec2', region, operation, parameters });
-    const freeze = (option: string) => runInside(leader, `fsfreeze ${option} /var/lib/cassandra`, FREEZE_SECONDS_MAX);
     const { Tags: all } = tagsSchema.parse(
       await ask('DescribeTags', { Filters: [{ Name: 'resource-id', Values: [volumeId] }] }),
     );
     const TagSpecifications = [{ ResourceType: 'snapshot', Tags: all.filter(({ Key }) => !Key.startsWith('aws:')) }];
     // A snapshot is of one moment, and a copy takes its time.
-    const { code, stderr } = await freeze('--freeze');
-    if (code !== 0) throw new Error(`the volume of ${name} does not stand still: ${stderr.trim()}`);
-    try {
+    await whileFrozen(name, async () => {
+      // Writes all that the file system holds back. It does not stay frozen, which would outlast a machine that is killed, and the rehearsal.
+      const mounted = `/proc/${leader}/root/var/lib/cassandra`;
+      await command('sh', '-c', 'fsfreeze --freeze "$0" && fsfreeze --unfreeze "$0"', mounted);
       const made = await ask('CreateSnapshot', { VolumeId: volumeId, TagSpecifications });
       await volumes.snapshot(z.object({ SnapshotId: z.string() }).parse(made).SnapshotId, { volumeId, region });
-    } finally {
-      await freeze('--unfreeze');
-    }
+    });
   }
 }

@@ -15,6 +15,8 @@ const MACHINE_ENVIRONMENT = {
   HOME: '/root',
   LANG: 'C.UTF-8',
   NODE_USE_SYSTEM_CA: '1',
+  // Operators' commands ask each ring node every few seconds, by a program whose start is most of its work.
+  NODE_COMPILE_CACHE: '/var/cache/rehearsal',
 };
 
 const execute = promisify(execFile);

@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync, readlinkSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { command } from './command.ts';
 
@@ -82,6 +83,18 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
       await ended.finally(() => clearTimeout(timer));
     },
   };
+}
+
+/** No process of a container runs meanwhile. It can be killed all the same. */
+export async function whileFrozen(name: string, work: () => Promise<void>): Promise<void> {
+  const file = `${CGROUPS}/${name}/cgroup.freeze`;
+  await writeFile(file, '1');
+  try {
+    await work();
+  } finally {
+    // Gone with a machine that was killed meanwhile.
+    await writeFile(file, '0').catch(() => undefined);
+  }
 }
 
 /** The child of systemd-nspawn that is systemd: its namespaces are complete once it runs another program than its parent. */

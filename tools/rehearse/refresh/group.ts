@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readGroups, startInNextSubnet } from '../machines/auto-scaling.ts';
 import { groupOf, type Instance, readInstances } from '../machines/instances.ts';
-import type { Balancers, World } from '../world.ts';
+import type { Balancers, Network, World } from '../world.ts';
 import { type Member, nextToEnd } from './plan.ts';
 
 const TEMPLATE_TAG = 'aws:ec2launchtemplate:id';
@@ -16,6 +16,7 @@ interface GroupOptions {
   readonly region: string;
   readonly groupName: string;
   readonly balancers: Balancers;
+  readonly network: Pick<Network, 'isLost'>;
   readonly warmUpSeconds: number;
   readonly skipMatching: boolean;
 }
@@ -32,7 +33,7 @@ export interface RefreshedGroup {
 }
 
 export function createGroup(world: Pick<World, 'moto'>, options: GroupOptions): RefreshedGroup {
-  const { region, groupName, balancers, warmUpSeconds, skipMatching } = options;
+  const { region, groupName, balancers, network, warmUpSeconds, skipMatching } = options;
   const { moto } = world;
   /** When a machine was first seen healthy, by its id. ms since the epoch */
   const healthySince = new Map<string, number>();
@@ -70,7 +71,7 @@ export function createGroup(world: Pick<World, 'moto'>, options: GroupOptions): 
     start: async () => {
       const { group: declared, instances: others } = await read();
       const parameters = { AutoScalingGroupName: groupName, DesiredCapacity: others.length + 1 };
-      await startInNextSubnet(world, { region, group: declared, others }, async () => {
+      await startInNextSubnet({ moto, network }, { region, group: declared, others }, async () => {
         await call('autoscaling', 'SetDesiredCapacity', parameters);
       });
     },

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import type { CreatedResource } from '../../trial/resource-registry.ts';
-import type { Balancers, World } from '../world.ts';
+import type { Balancers, Network, World } from '../world.ts';
 import { createGroup, type RefreshedGroup } from './group.ts';
 import { boundsOf, nextMove, type Preferences } from './plan.ts';
 
@@ -59,6 +59,7 @@ export interface Refreshes {
 
 interface RefreshParts {
   readonly balancers: Balancers;
+  readonly network: Pick<Network, 'isLost'>;
   /** Has packets and names follow what the deploy has changed so far. */
   readonly settle: () => Promise<void>;
   readonly say: (line: string) => void;
@@ -66,7 +67,7 @@ interface RefreshParts {
   readonly only: string | undefined;
 }
 
-export function createRefreshes(world: World, { balancers, settle, say, only }: RefreshParts): Refreshes {
+export function createRefreshes(world: World, { balancers, network, settle, say, only }: RefreshParts): Refreshes {
   const runs: Run[] = [];
   const underWay = ({ region, groupName }: Pick<Refresh, 'region' | 'groupName'>) =>
     runs.find((one) => one.region === region && one.groupName === groupName && one.endedAt === undefined);
@@ -87,6 +88,7 @@ export function createRefreshes(world: World, { balancers, settle, say, only }: 
       region,
       groupName,
       balancers,
+      network,
       ...preferences,
       warmUpSeconds: preferences.warmUpSeconds / WARMS_UP_QUICKER,
     });
