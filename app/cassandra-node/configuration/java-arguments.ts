@@ -78,6 +78,9 @@ export function javaArguments(description: RingNodeDescription): string {
     // Before a node joins or leaves, Cassandra repairs decisions once for each table and range, all at once: two thousand repairs, which time each other
     // out. Claims need that. A decision of `picl` is acknowledged only when a majority of those who made it has its row, which is streamed like any.
     '-Dcassandra.skip_paxos_repair_on_topology_change_keyspaces=picl',
+    // The five hundred that are left each write a file on every node, and the repair of a decision that is open waits behind them all. On slow disks
+    // that takes longer than the usual minute, at every attempt, and the node would never join. After five minutes Cassandra takes a repair for hung.
+    '-Dcassandra.paxos_repair_retry_timeout_millis=280000',
     // JMX on the loopback address alone, for nodetool.
     `-Dcassandra.jmx.local.port=${ports.jmx}`,
     ...(sizing.quickStart ? QUICK_START : []),

@@ -273,3 +273,6 @@ test('before a node joins or leaves, decisions are repaired for claims, and not 
   expect(textOf(renderSettings(SERVER), 'java-arguments').match(/skip_paxos.*/g)).toEqual([
     'skip_paxos_repair_on_topology_change_keyspaces=picl',
   ]));
+
+test('the repair of an open decision outlasts those of all other ranges', () =>
+  expect(textOf(renderSettings(SERVER), 'java-arguments')).toContain('paxos_repair_retry_timeout_millis=280000'));
