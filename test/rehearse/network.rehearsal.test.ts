@@ -60,6 +60,7 @@ test('with its zone a gateway is lost, and balancers go on in the other zones', 
   expect(found['lostZone']).toEqual({
     balancer: ['silent', '54.0.0.10'],
     fromBalancer: '10.40.1.4',
+    names: '10.40.9.4',
     wayOutOfOtherZones: 'silent',
   });
   expect(found['zoneIsBack']).toBe('54.0.0.10');

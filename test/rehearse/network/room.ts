@@ -97,6 +97,7 @@ const [lost, left] = balancer.links.map(({ address }) => publicAddressOf(address
 results['lostZone'] = {
   balancer: [await seenAs({ name: ROOM }, lost ?? '', 443), await seenAs({ name: ROOM }, left ?? '', 443)],
   fromBalancer: await seenAs(balancer, webheads.links[1]?.address ?? '', 8443),
+  names: await seenAs(webheads, '10.40.0.2', 53),
   wayOutOfOtherZones: await seenAs(webheads, INTERNET.client, 443),
 };
 await network.bringBack('us-east-1a');

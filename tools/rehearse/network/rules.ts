@@ -124,12 +124,13 @@ function trafficText(protocol: string, fromPort: number, toPort: number): string
 function filterChains({ network, isCut }: RouterState): readonly string[] {
   const s3Subnets = network.subnets.filter(({ reachesS3 }) => reachesS3).map(({ range }) => range);
   const between = (direction: 'iifname' | 'oifname') => (isCut ? [`${direction} "peer*" drop`] : []);
+  // The name server has an address of the first subnet, and is in no zone.
+  const lost = ['saddr', 'daddr'].map((end) => `ip ${end} @lost ip ${end} != ${addressAt(network.range, 2)} drop`);
   return [
     'chain first {',
     'type filter hook prerouting priority raw; policy accept;',
     'iifname "link*" iifname . ip saddr != @links drop',
-    'ip saddr @lost drop',
-    'ip daddr @lost drop',
+    ...lost,
     ...between('iifname'),
     '}',
     'chain from_links {',
@@ -157,8 +158,7 @@ function filterChains({ network, isCut }: RouterState): readonly string[] {
     '}',
     'chain last {',
     'type filter hook postrouting priority 300; policy accept;',
-    'ip saddr @lost drop',
-    'ip daddr @lost drop',
+    ...lost,
     ...between('oifname'),
     // Who has neither a gateway nor a public address gets nowhere.
     `oifname "wan" meta mark != ${TO_AWS_MARK} ip saddr ${network.range} drop`,
