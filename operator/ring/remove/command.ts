@@ -39,7 +39,7 @@ function ofNode(name: string, parts: TargetParts): Work {
   return {
     announcement: [
       `${name} at ${node.address} leaves the ring for good, and the others take its rows: two minutes, and one more for each GiB`,
-      'Clients go on.',
+      'Clients go on. Then its machine ends, its group may be deleted, and its volume is no longer backed up.',
     ],
     facts: { node: name },
     run: () => withTurn(parts, [node], (work) => removeNode({ ...work, node })),

@@ -2,6 +2,7 @@
 
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import { servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
+import { explain } from '../../../app/operator/explain.ts';
 import type { Output } from '../../../app/operator/options.ts';
 import { openTarget, type RingTarget } from '../../cluster/target.ts';
 import { nodeNamed } from '../node-named.ts';
@@ -84,14 +85,18 @@ async function ofRing(set: BackupSet, { thoughUnrecorded }: RestoreOptions, part
   const journals = await Promise.all(
     servingRegions(plan).map(async (region) => {
       const place = target.journals.get(region);
-      const unreadable = (error: unknown) => (thoughUnrecorded ? undefined : Promise.reject(error));
+      let lack = `does not reach back to ${set.name}`;
+      const unreadable = (error: unknown) => {
+        lack = `cannot be read (${explain(error)})`;
+        return undefined;
+      };
       const read =
         place === undefined
           ? undefined
           : await readSummary(place, { from: set.at, now: clock.now() }).catch(unreadable);
       if (read !== undefined)
         return `The journal of ${region}, last written at ${timeText(read.until)}, has since: deletions ${read.deletions}, new passwords ${read.passwords}.`;
-      const fault = `the journal of ${region} does not reach back to ${set.name}, so deleted accounts and replaced passwords may come back`;
+      const fault = `the journal of ${region} ${lack}, so deleted accounts and replaced passwords may come back`;
       if (thoughUnrecorded) return `WARNING: ${fault}.`;
       throw new ClusterRefused(`${fault}: --though-unrecorded restores all the same`);
     }),

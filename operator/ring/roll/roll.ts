@@ -3,6 +3,7 @@
 import { type Clock, ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
 import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
+import { MACHINE_MS_MAX } from '../steps.ts';
 import { faultsOf, type NodeReport, statusAtStart, surveyRing } from '../survey.ts';
 import type { Turn } from '../turn.ts';
 import { nodesAskedFor, type RollWish, whyRestart } from './renewals.ts';
@@ -26,8 +27,6 @@ export interface RollParts {
   readonly onProgress: (progress: RollProgress) => void;
 }
 
-/** A machine that boots, takes its volume and starts Cassandra needs minutes; one with much to read of its commit log some more. */
-const BACK_MS_MAX = 20 * 60_000;
 /** A busy node may miss a second or two of the others' gossip. Who is away for longer is not well. */
 const SETTLED_MS_MAX = 20_000;
 /** Writes of some minutes, at 1.3 MiB a second from each node. */
@@ -113,7 +112,7 @@ async function back(
   { node, formerId }: { readonly node: PlannedNode; readonly formerId?: string | undefined },
 ): Promise<void> {
   const onWaiting = (detail: string) => onProgress({ node: node.name, state: 'waiting', detail });
-  await gate({ what: `${node.name} back in the ring`, msMax: BACK_MS_MAX, clock, onWaiting }, async () => {
+  await gate({ what: `${node.name} back in the ring`, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
     const { id } = await hosts.machine(node);
     if (id === formerId) return `its former machine ${id} ends`;
     // Asked alone at first: all others are asked only when it may be back.
