@@ -2,7 +2,7 @@
 
 import { totalmem } from 'node:os';
 
-export type Lane = 'plain' | 'system' | 'ring' | 'rehearsal';
+export type Lane = 'plain' | 'system' | 'ring' | 'rehearsal' | 'drill';
 
 interface LaneDescription {
   readonly command: string;
@@ -14,7 +14,7 @@ interface LaneDescription {
 
 /** What a machine of 12 GiB says that it has. */
 const TWO_RINGS_BYTES = 11 * 2 ** 30;
-const NAMED = ['system', 'ring', 'rehearsal'] as const;
+const NAMED = ['system', 'ring', 'rehearsal', 'drill'] as const;
 
 export const LANES: Readonly<Record<Lane, LaneDescription>> = {
   /** Nothing but what `npm ci` installs. */
@@ -36,6 +36,8 @@ export const LANES: Readonly<Record<Lane, LaneDescription>> = {
   },
   /** Root, 12 GiB of memory, and what `npm run rehearse` needs. A rehearsal has the whole machine. */
   rehearsal: { command: 'npm run test:rehearsal', files: ['**/*.rehearsal.test.ts'], workers: '1' },
+  /** As a rehearsal: operators' long commands on its ring. */
+  drill: { command: 'npm run test:drill', files: ['**/*.drill.test.ts'], workers: '1' },
 };
 
 /** The lane of a file of tests. */

@@ -14,7 +14,7 @@ process.env['NODE_COMPILE_CACHE'] ??= resolve('.build/compile-cache');
 
 const { _: patterns, runTestsByPath, maxWorkers, runInBand } = await buildArgv(parameters);
 // Whoever names a folder does not ask for a ring of six nodes, because one of its files needs one.
-const namesLane = patterns.some((pattern) => /\.(system|ring|rehearsal)\b/.test(String(pattern)));
+const namesLane = patterns.some((pattern) => /\.(system|ring|rehearsal|drill)\b/.test(String(pattern)));
 if (!namesLane && runTestsByPath !== true) {
   parameters.push(...LANES[lane].files.map((glob) => `--testMatch=${glob}`));
 }

@@ -3,6 +3,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openRehearsal, START_MS_MAX, type WholeRehearsal } from './whole/rehearsal.ts';
+import { failures, signUpPerson, whilePeopleUse } from './whole/use.ts';
 
 /** A machine with its volume, its address and its certificates; more when others share the processor. */
 const MACHINE_MS_MAX = 300_000;
@@ -12,16 +13,13 @@ const MACHINE = 'box.us-east-1';
 let rehearsal: WholeRehearsal;
 beforeAll(async () => {
   rehearsal = await openRehearsal('dev');
-  await answers();
-}, START_MS_MAX + MACHINE_MS_MAX);
+}, START_MS_MAX);
 afterAll(() => rehearsal?.stop(), START_MS_MAX);
 
 test(
   'somebody outside signs up by its names, and after the machine has died the next one knows them',
   async () => {
-    const signedUp = await rehearsal.console('sign-up', 'us-east-1');
-    expect({ ...signedUp, stdout: '' }).toEqual({ code: 0, stdout: '', stderr: '' });
-    const [, email = '', password = ''] = /^(\S+) with the password (\S+) syncs$/m.exec(signedUp.stdout) ?? [];
+    const person = await signUpPerson(rehearsal, 'dev.idp.example.org');
     const certificate = await certificateNumber();
     const before = await instanceId();
 
@@ -29,9 +27,7 @@ test(
     while ((await instanceId()) === before) await wait(1000);
     await answers();
 
-    const people = ['test/rehearse/whole/people.ts', URL, '1', email, password];
-    const { stdout } = await rehearsal.exec('client', process.execPath, ...people);
-    expect(JSON.parse(stdout)).toMatchObject({ 'sign-in': { failed: [] }, certificate: { failed: [] } });
+    expect(failures(await whilePeopleUse(rehearsal, person, () => wait(1000)))).toEqual([]);
     // Authorities limit how many a name gets in a week.
     expect(await certificateNumber()).toBe(certificate);
   },

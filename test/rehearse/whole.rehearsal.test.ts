@@ -1,11 +1,10 @@
 /** The whole of loadtest, booted from its templates. Its start takes minutes, so all of these share one. */
 
-import { afterAll, beforeAll } from '@jest/globals';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { flowCases } from './whole/flow-cases.ts';
 import { logCases } from './whole/log-cases.ts';
 import { lossCases } from './whole/loss-cases.ts';
 import { openRehearsal, START_MS_MAX, type WholeRehearsal } from './whole/rehearsal.ts';
-import { ringCases } from './whole/ring-cases.ts';
 import { rollCases } from './whole/roll-cases.ts';
 import { signUpCases } from './whole/sign-up-cases.ts';
 
@@ -20,4 +19,6 @@ flowCases(() => rehearsal);
 logCases(() => rehearsal);
 lossCases(() => rehearsal);
 rollCases(() => rehearsal);
-ringCases(() => rehearsal);
+
+test('no machine has called anything of AWS that its role does not allow', async () =>
+  expect((await rehearsal.status()).refused).toEqual([]));

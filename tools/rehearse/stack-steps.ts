@@ -74,7 +74,7 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
     else tell(entry, 'UPDATE_ROLLBACK_FAILED', faultsText(faults));
   };
   const update = async (entry: Entry, stack: AssembledStack) => {
-    if (/_IN_PROGRESS$|_FAILED$/.test(entry.status))
+    if (/_IN_PROGRESS$|(ROLLBACK|DELETE)_FAILED$/.test(entry.status))
       throw new Error(`${entry.name} is in ${entry.status} and cannot be updated`);
     entry.isCancelled = false;
     tell(entry, 'UPDATE_IN_PROGRESS');

@@ -58,7 +58,7 @@ export async function start({ environment, only, keep, assembly, json }: StartOp
   ];
   const room = openRoom(FOLDER, supervisor);
   if (room.pid !== undefined) writePid(room.pid);
-  // The process that holds the room ignores signals. From a terminal they reach everybody in it.
+  // The process that holds the room ignores signals.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => pass(signal, room));
   const [code] = await once(room, 'close');
   if (!keep) rmSync(folder, { recursive: true, force: true });

@@ -1,76 +1,68 @@
 /** "What is lost with what" of docs/topology.md, each row on machines that run: while it is lost, people go on as the row says. */
 
+import { setTimeout as wait } from 'node:timers/promises';
 import { afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import type { MachineStatus } from '../../../tools/rehearse/console/protocol.ts';
 import { until } from '../../support/until.ts';
-import type { Outcome } from './people.ts';
+import {
+  ACCOUNTS_URL,
+  allWell,
+  answers,
+  call,
+  FIRST,
+  machinesOf,
+  namesOf,
+  SECOND,
+  SLOWLY,
+  shell,
+  signUp,
+  TOKENS_URL,
+  tell,
+  without,
+} from './looks.ts';
 import type { WholeRehearsal } from './rehearsal.ts';
+import { failures, type Person, signUpPerson, whilePeopleUse } from './use.ts';
 
-const URL = 'https://accounts.loadtest.idp.example.org';
-const [FIRST, SECOND] = ['us-east-1', 'us-west-2'];
 const STEP_MS_MAX = 300_000;
-const MACHINES = 27;
 const SERVICES = ['webhead', 'keysigner', 'dbwriter', 'tokenserver'];
-/** Until ring nodes are well again, too. */
-const SLOWLY = { msMax: 240_000, everyMs: 1000 };
-
-type Outcomes = Readonly<Record<string, Outcome>>;
 
 export function lossCases(rehearsal: () => WholeRehearsal): void {
-  let person: { readonly email: string; readonly password: string };
+  let person: Person;
 
-  /** Uses the service for some seconds while something happens, some way into it. */
-  const whilePeopleUse = async (seconds: number, happens: () => Promise<unknown>): Promise<Outcomes> => {
-    const { email, password } = person;
-    const program = ['node', '--disable-warning=ExperimentalWarning', 'test/rehearse/whole/people.ts'];
-    const using = rehearsal().exec('client', ...program, URL, String(seconds), email, password);
-    await new Promise((resolve) => setTimeout(resolve, 3000));
-    await happens();
-    const { code, stdout, stderr } = await using;
-    expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-    return JSON.parse(stdout) as Outcomes;
-  };
-  const tell = async (...command: readonly string[]) => {
-    const { code, stderr } = await rehearsal().console(...command);
-    expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-  };
-  const machine = async (name: string) => (await rehearsal().status()).machines.find((one) => one.name === name);
-  const allWell = () =>
-    until(
-      'all machines to be well',
-      async () => {
-        const { machines } = await rehearsal().status();
-        return machines.length >= MACHINES && machines.every(({ health }) => health === 'healthy');
-      },
-      SLOWLY,
-    );
-  /** A sign-up at a region, of which it says how it ended. */
-  const signUp = async (region: string) => {
-    const { code, stderr } = await rehearsal().console('sign-up', region);
-    return code === 0 ? 'signed up' : stderr;
-  };
+  /** People go on for some seconds after something has happened. */
+  const afterwards = (seconds: number, happens: () => Promise<unknown> = async () => undefined) =>
+    whilePeopleUse(rehearsal(), person, async () => {
+      await wait(1000);
+      await happens();
+      await wait(seconds * 1000);
+    });
+  /** Its machine, its address, and the id of its volume's file system. */
+  const lookAt = async (node: string) => ({
+    machine: (await rehearsal().status()).machines.find(({ name }) => name === node)?.instanceId,
+    kept: await shell(
+      rehearsal(),
+      node,
+      `hostname -I | grep -ow '[0-9.]*\\.20'; blkid -p -o value -s UUID /dev/nvme1n1`,
+    ),
+  });
 
   describe('when something is lost', () => {
     beforeAll(async () => {
-      const { stdout, stderr } = await rehearsal().console('sign-up', FIRST);
-      const [, email, password] = /^(\S+@\S+) with the password (\S+)/m.exec(stdout) ?? [];
-      if (email === undefined || password === undefined) throw new Error(`nobody could sign up: ${stderr}`);
-      person = { email, password };
+      person = await signUpPerson(rehearsal());
     }, STEP_MS_MAX);
     afterEach(async () => {
-      await tell('heal');
-      await tell('near', FIRST);
-      await allWell();
+      await tell(rehearsal(), 'heal');
+      await tell(rehearsal(), 'near', FIRST);
+      await allWell(rehearsal());
     }, STEP_MS_MAX);
 
     test(
       'a webhead: no request fails but those in flight, and Auto Scaling starts another one',
       async () => {
-        const [lost] = (await rehearsal().status()).machines.filter(isRole('webhead', FIRST));
-        const outcomes = await whilePeopleUse(30, () => tell('kill', String(lost?.name)));
+        const [lost] = await machinesOf(rehearsal(), 'webhead');
+        const outcomes = await afterwards(20, () => tell(rehearsal(), 'kill', String(lost?.name)));
         expect(failures(outcomes, { exceptInFlight: true })).toEqual([]);
-        await allWell();
-        const webheads = (await rehearsal().status()).machines.filter(isRole('webhead', FIRST));
+        await allWell(rehearsal());
+        const webheads = await machinesOf(rehearsal(), 'webhead');
         expect(webheads).toHaveLength(2);
         expect(webheads.map(({ instanceId }) => instanceId)).not.toContain(lost?.instanceId);
       },
@@ -80,24 +72,60 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     test(
       "a ring node's machine: nobody notices, and the next machine has the node's volume and address",
       async () => {
-        const before = await machine('ring-2');
-        const outcomes = await whilePeopleUse(40, () => tell('kill', 'ring-2'));
+        const before = await lookAt('ring-2');
+        expect(before.kept).toMatch(/^10\.40\.41\.20\n[0-9a-f-]{36}\n$/);
+        const outcomes = await afterwards(30, () => tell(rehearsal(), 'kill', 'ring-2'));
         expect(failures(outcomes)).toEqual([]);
-        await allWell();
-        expect((await machine('ring-2'))?.instanceId).not.toBe(before?.instanceId);
-        expect(await signUp(FIRST)).toBe('signed up');
+        await allWell(rehearsal());
+        expect(await lookAt('ring-2')).toEqual({ ...before, machine: expect.not.stringMatching(`${before.machine}`) });
+        expect(await signUp(rehearsal(), FIRST)).toBe('signed up');
       },
       STEP_MS_MAX,
     );
 
     test(
-      'the link between the regions: both go on, and new accounts wait until it is back',
+      'the link between the regions: both go on, new accounts wait, and each learns what the other wrote when it is back',
       async () => {
-        const outcomes = await whilePeopleUse(20, () => tell('cut'));
+        const outcomes = await afterwards(15, () => tell(rehearsal(), 'cut'));
         expect(failures(outcomes)).toEqual([]);
-        for (const region of [FIRST, SECOND]) expect(await signUp(region)).toMatch(/Service unavailable/);
-        await tell('heal');
-        await until('a sign-up', async () => (await signUp(SECOND)) === 'signed up', SLOWLY);
+        await tell(rehearsal(), 'near', SECOND);
+        expect(failures(await afterwards(5))).toEqual([]);
+        for (const region of [FIRST, SECOND]) expect(await signUp(rehearsal(), region)).toMatch(/Service unavailable/);
+        const { sessionToken } = await call(rehearsal(), SECOND, ['login', person]);
+        await expect(call(rehearsal(), FIRST, ['emailStatus', sessionToken])).rejects.toThrow(/Service unavailable/);
+        await tell(rehearsal(), 'heal');
+        await until(
+          'the session in the other region',
+          () => call(rehearsal(), FIRST, ['emailStatus', sessionToken]).catch(() => false),
+          SLOWLY,
+        );
+        await until('a sign-up', async () => (await signUp(rehearsal(), SECOND)) === 'signed up', SLOWLY);
+      },
+      STEP_MS_MAX,
+    );
+
+    // While clusters have a machine in another zone: a rehearsal does not spread them again when a zone is back.
+    test(
+      'the first zone, with the ways out: people go on in the others, whose machines reach neither the internet nor AWS',
+      async () => {
+        const zone = `${FIRST}a`;
+        const name = (await machinesOf(rehearsal(), 'dbwriter')).find((one) => one.zone !== zone)?.name ?? '';
+        // The first is behind the NAT gateway, the second behind an endpoint.
+        const reached = () =>
+          Promise.all(
+            ['sns', 'secretsmanager'].map(async (service) => {
+              const curl = ['curl', '--silent', '--max-time', '5', `https://${service}.${FIRST}.amazonaws.com`];
+              return (await rehearsal().exec(name, ...curl)).code === 0;
+            }),
+          );
+        expect(await reached()).toEqual([true, true]);
+        // Token servers fetch the signing keys through the gateway, at their first request.
+        await afterwards(2);
+        await tell(rehearsal(), 'lose', zone);
+        // The half minute that balancers and ring nodes have to notice it.
+        await wait(30_000);
+        expect(await reached()).toEqual([false, false]);
+        expect(failures(await afterwards(10))).toEqual([]);
       },
       STEP_MS_MAX,
     );
@@ -106,7 +134,7 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
       'a zone: balancers leave it, clusters grow back in the others, and people go on there',
       async () => {
         const zone = `${FIRST}b`;
-        await tell('lose', zone);
+        await tell(rehearsal(), 'lose', zone);
         const elsewhere = async () =>
           (await rehearsal().status()).machines.filter((one) => one.region === FIRST && one.zone !== zone);
         await until(
@@ -117,31 +145,7 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
           },
           SLOWLY,
         );
-        expect(failures(await whilePeopleUse(20, async () => undefined))).toEqual([]);
-      },
-      STEP_MS_MAX,
-    );
-
-    test(
-      'the first zone, with the ways out: people go on in the others, whose machines reach neither the internet nor AWS',
-      async () => {
-        const zone = `${FIRST}a`;
-        const { machines } = await rehearsal().status();
-        const name = machines.filter(isRole('dbwriter', FIRST)).find((one) => one.zone !== zone)?.name ?? '';
-        // The first is behind the NAT gateway, the second behind an endpoint.
-        const reached = () =>
-          Promise.all(
-            ['sns', 'secretsmanager'].map(async (service) => {
-              const curl = ['curl', '--silent', '--max-time', '5', `https://${service}.${FIRST}.amazonaws.com`];
-              return (await rehearsal().exec(name, ...curl)).code === 0;
-            }),
-          );
-        expect(await reached()).toEqual([true, true]);
-        await tell('lose', zone);
-        // The half minute that balancers and ring nodes have to notice it.
-        await new Promise((resolve) => setTimeout(resolve, 30_000));
-        expect(await reached()).toEqual([false, false]);
-        expect(failures(await whilePeopleUse(20, async () => undefined))).toEqual([]);
+        expect(failures(await afterwards(10))).toEqual([]);
       },
       STEP_MS_MAX,
     );
@@ -149,13 +153,68 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     test(
       'dbwriters of a region: reading and signing go on there, and nobody signs in',
       async () => {
-        const { machines } = await rehearsal().status();
-        const dbwriters = machines.filter(isRole('dbwriter', FIRST)).map(({ name }) => name);
-        const outcomes = await whilePeopleUse(40, () => Promise.all(dbwriters.map((name) => tell('stop', name))));
+        const dbwriters = await namesOf(rehearsal(), 'dbwriter');
+        const outcomes = await afterwards(10, () =>
+          Promise.all(dbwriters.map((name) => tell(rehearsal(), 'stop', name))),
+        );
         const { 'sign-in': signIns, ...others } = outcomes;
         expect(signIns?.failed.at(-1)?.said).toMatch(/Service unavailable/);
         expect(failures(others, { exceptInFlight: true })).toEqual([]);
-        await Promise.all(dbwriters.map((name) => tell('start', name)));
+        await Promise.all(dbwriters.map((name) => tell(rehearsal(), 'start', name)));
+      },
+      STEP_MS_MAX,
+    );
+
+    test(
+      "token servers of a region: Sync's requests are led to the other one",
+      async () => {
+        const tokenServers = await namesOf(rehearsal(), 'tokenserver');
+        await Promise.all(tokenServers.map((name) => tell(rehearsal(), 'stop', name)));
+        await until('the other region', () => answers(rehearsal(), TOKENS_URL), SLOWLY);
+        expect(failures(await afterwards(5))).toEqual([]);
+        await Promise.all(tokenServers.map((name) => tell(rehearsal(), 'start', name)));
+      },
+      STEP_MS_MAX,
+    );
+
+    test(
+      'Secrets Manager in a region: running services go on, and one that starts is started again until it is back',
+      async () => {
+        const services = (await Promise.all(SERVICES.map((role) => namesOf(rehearsal(), role)))).flat();
+        // Auto Scaling would end a machine of a cluster before that is seen.
+        const [starting = ''] = await namesOf(rehearsal(), 'log-router');
+        const unit = 'picl-idp-log-router.service';
+        await without(
+          rehearsal(),
+          { host: `secretsmanager.${FIRST}.amazonaws.com`, machines: [...services, starting] },
+          async () => {
+            expect(failures(await afterwards(5))).toEqual([]);
+            await shell(rehearsal(), starting, `systemctl restart --no-block ${unit}`);
+            const restarts = async () =>
+              Number(await shell(rehearsal(), starting, `systemctl show --value -p NRestarts ${unit}`));
+            await until('a second start', async () => (await restarts()) > 0, SLOWLY);
+          },
+        );
+        await allWell(rehearsal());
+      },
+      STEP_MS_MAX,
+    );
+
+    test(
+      'the search domain: log lines wait, and are found when it is back',
+      async () => {
+        const since = new Date().toISOString();
+        const find = ['logs', 'find', 'loadtest', '--since', since, '--route', '/v1/account/create', '--json'];
+        const found = async () =>
+          (await rehearsal().exec('operator', process.execPath, 'tools/picl-idp.cjs', ...find)).stdout;
+        await without(
+          rehearsal(),
+          { host: 'search.internal.loadtest.idp.example.org', machines: await namesOf(rehearsal(), 'log-router') },
+          async () => {
+            expect(await signUp(rehearsal(), FIRST)).toBe('signed up');
+          },
+        );
+        await until('the line of that sign-up', async () => (await found()).includes('"webhead"'), SLOWLY);
       },
       STEP_MS_MAX,
     );
@@ -163,29 +222,17 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     test(
       'a region: its clients are led to the other one, where people sign in; new accounts wait',
       async () => {
-        await tell('lose', FIRST);
-        const heartbeat = ['curl', '--fail', '--silent', '--max-time', '5', `${URL}/__heartbeat__`];
+        await tell(rehearsal(), 'lose', FIRST);
         await until(
           'the other region',
-          async () => (await rehearsal().exec('client', ...heartbeat)).code === 0,
+          async () => (await answers(rehearsal(), ACCOUNTS_URL)) && answers(rehearsal(), TOKENS_URL),
           SLOWLY,
         );
-        const outcomes = await whilePeopleUse(15, async () => undefined);
+        const outcomes = await afterwards(10);
         expect(failures(outcomes)).toEqual([]);
-        expect(await signUp(FIRST)).toMatch(/Service unavailable/);
+        expect(await signUp(rehearsal(), FIRST)).toMatch(/Service unavailable/);
       },
       STEP_MS_MAX,
     );
   });
-}
-
-function isRole(role: string, region: string | undefined) {
-  return (one: MachineStatus) => one.role === role && one.region === region;
-}
-
-/** @param options.exceptInFlight leaves out, of each kind, the one request that was on its way when the machine died. */
-function failures(outcomes: Outcomes, { exceptInFlight = false } = {}): readonly string[] {
-  return Object.entries(outcomes).flatMap(([kind, { failed }]) =>
-    failed.slice(exceptInFlight ? 1 : 0).map(({ at, took, said }) => `${kind} after ${at} ms, for ${took} ms: ${said}`),
-  );
 }

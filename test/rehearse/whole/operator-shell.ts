@@ -13,7 +13,7 @@ export async function inOperatorShell(rehearsal: WholeRehearsal, commands: strin
   const functions = shellAfter('### Shell functions').replace('E=prod', 'E=loadtest');
   const script = `aws() { ${await installed}/bin/python -m awscli "$@"; }\n${functions}\n${commands}`;
   const { code, stdout, stderr } = await rehearsal.exec('operator', 'bash', '--norc', '-ec', script);
-  expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+  expect({ code, stderr, ...(code === 0 ? {} : { stdout }) }).toEqual({ code: 0, stderr: '' });
   return stdout.trim();
 }
 

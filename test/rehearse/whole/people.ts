@@ -1,20 +1,22 @@
 /**
- * People who use a rehearsal's service from outside, again and again, while something of it is lost. Runs in the room, as a process of its own:
- *   people.ts ACCOUNTS_URL SECONDS [EMAIL PASSWORD]
- * Or until standard input ends, if that is earlier. It prints what came of each kind of request, as JSON. With an account, somebody signs in and gets certificates, too.
+ * People who use a rehearsal's service from outside, again and again, until standard input ends. Runs in the room, as a process of its own:
+ *   people.ts ACCOUNTS_URL TOKENS_URL EMAIL PASSWORD
+ * It prints a line when they have begun, and in the end what came of each kind of request, as JSON.
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { makeBrowserIdKeyPair } from '../../../app/client/browserid.ts';
 import { createAccountsClient } from '../../../app/client/client.ts';
+import { syncHeaders } from '../../../tools/rehearse/journey.ts';
 
-const [url = '', seconds = '10', email, password] = process.argv.slice(2);
+const [url = '', tokensUrl = '', email = '', password = ''] = process.argv.slice(2);
 const REQUEST_MS_MAX = 10_000;
-const PAUSE_MS = 100;
-let endsAt = Date.now() + Number(seconds) * 1000;
-// Whoever does not know how long it takes ends it so.
+const HOUR_MS = 3_600_000;
+/** With less, these loops would be most of what two processors do. */
+const PAUSE_MS = 250;
+let goesOn = true;
 process.stdin.resume().once('end', () => {
-  endsAt = 0;
+  goesOn = false;
 });
 
 export interface Outcome {
@@ -25,26 +27,27 @@ export interface Outcome {
 
 const client = createAccountsClient({ url, retriesMax: 0, timeoutMs: REQUEST_MS_MAX });
 const outcomes: Record<string, Outcome> = {};
-const repeated = [repeat('page', () => get('/pages/')), repeat('fresh connection', () => get('/__version__', true))];
-if (email !== undefined && password !== undefined) {
-  const { publicKey } = await makeBrowserIdKeyPair();
-  let { sessionToken } = await client.login({ email, password });
-  repeated.push(
-    repeat('sign-in', async () => {
-      ({ sessionToken } = await client.login({ email, password }));
-    }),
-    repeat('certificate', () => client.signCertificate(sessionToken, { publicKey, durationMs: 60_000 })),
-    repeat('account status', () => client.emailStatus(sessionToken)),
-  );
-}
-await Promise.all(repeated);
+const keyPair = await makeBrowserIdKeyPair();
+const { sessionToken, ...keys } = await client.login({ email, password, keys: true });
+const { kB } = await client.fetchKeys({ keyFetchToken: '', ...keys });
+const sign = () => client.signCertificate(sessionToken, { publicKey: keyPair.publicKey, durationMs: HOUR_MS });
+const headers = await syncHeaders(keyPair, { certificate: await sign(), kB, tokensUrl, lastsMs: HOUR_MS });
+console.log('begun');
+await Promise.all([
+  repeat('page', () => get(`${url}/pages/`)),
+  repeat('fresh connection', () => get(`${url}/__version__`, { connection: 'close' })),
+  repeat('sign-in', async () => client.destroySession((await client.login({ email, password })).sessionToken)),
+  repeat('certificate', sign),
+  repeat('account status', () => client.emailStatus(sessionToken)),
+  repeat('token of Sync', () => get(tokensUrl, headers)),
+]);
 process.stdout.write(JSON.stringify(outcomes));
 process.exit();
 
 async function repeat(kind: string, ask: () => Promise<unknown>): Promise<void> {
   const outcome: Outcome = { answered: 0, failed: [] };
   outcomes[kind] = outcome;
-  while (Date.now() < endsAt) {
+  while (goesOn) {
     const begunAt = performance.now();
     try {
       await ask();
@@ -62,9 +65,8 @@ async function repeat(kind: string, ask: () => Promise<unknown>): Promise<void> 
   }
 }
 
-async function get(path: string, isFresh = false): Promise<void> {
-  const headers: Record<string, string> = isFresh ? { connection: 'close' } : {};
-  const answer = await fetch(url + path, { headers, signal: AbortSignal.timeout(REQUEST_MS_MAX) });
+async function get(place: string, headers: Readonly<Record<string, string>> = {}): Promise<void> {
+  const answer = await fetch(place, { headers, signal: AbortSignal.timeout(REQUEST_MS_MAX) });
   await answer.arrayBuffer();
-  if (answer.status !== 200) throw new Error(`${path} answers ${answer.status}`);
+  if (answer.status !== 200) throw new Error(`${place} answers ${answer.status}`);
 }

@@ -1,6 +1,6 @@
-/** A rehearsal as its console shows it: the one that runs, or else one of the tests' own. */
+/** A rehearsal as its console shows it: one of the tests' own, or with `REHEARSAL_RUNS=1` the one that runs, which they then break. */
 
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, type ChildProcessWithoutNullStreams, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -31,6 +31,8 @@ export interface WholeRehearsal {
   console(...parameters: readonly string[]): Promise<Ended>;
   /** Runs a command in a machine, or as `operator` or `client`. */
   exec(place: string, ...command: readonly string[]): Promise<Ended>;
+  /** As `exec`, for a command that goes on beside a test. */
+  begin(place: string, ...command: readonly string[]): ChildProcessWithoutNullStreams;
   status(): Promise<Status>;
   stop(): Promise<void>;
 }
@@ -49,14 +51,13 @@ export async function openRehearsal(environment = DEFAULT): Promise<WholeRehears
   const rehearsal = {
     console: (...parameters: readonly string[]) => run([...COMMAND, ...parameters]),
     exec: (place: string, ...command: readonly string[]) => run([...COMMAND, 'exec', place, ...command]),
+    begin: (place: string, ...command: readonly string[]) =>
+      spawn(process.execPath, [...COMMAND, 'exec', place, ...command], { env }),
     status,
   };
   // A person who works on the topology has one already, and does not wait for another.
-  const isThere = await status().then(
-    () => true,
-    () => false,
-  );
-  if (isThere) return { ...rehearsal, assembly: 'cdk.out', stop: async () => undefined };
+  if (process.env['REHEARSAL_RUNS'] === '1' && environment === DEFAULT)
+    return { ...rehearsal, assembly: 'cdk.out', stop: async () => undefined };
   // Of these sources, whatever `cdk.out` has.
   const assembly = `.build/cdk.rehearsal.${environment}.out`;
   const synthesized = await run(['--disable-warning=ExperimentalWarning', 'tools/synth.ts', '--output', assembly]);
@@ -96,7 +97,7 @@ async function stop(child: ChildProcess): Promise<void> {
 function runNode(parameters: readonly string[], env: NodeJS.ProcessEnv): Promise<Ended> {
   return new Promise((resolve) => {
     execFile(process.execPath, parameters, { env, maxBuffer: 64 * 2 ** 20 }, (error, stdout, stderr) =>
-      resolve({ code: Number(error?.code ?? 0), stdout, stderr }),
+      resolve({ code: error === null ? 0 : Number(error.code) || 1, stdout, stderr }),
     );
   });
 }

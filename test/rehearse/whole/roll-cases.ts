@@ -1,21 +1,17 @@
 /** New releases are deployed over machines that run, while people use the service. */
 
-import { type ChildProcess, execFile } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { until } from '../../support/until.ts';
 import { type ChangedRelease, makeChangedRelease } from './changed-release.ts';
 import { inOperatorShell, shellAfter } from './operator-shell.ts';
-import type { Outcome } from './people.ts';
 import type { WholeRehearsal } from './rehearsal.ts';
+import { failures, signUpPerson, whilePeopleUse } from './use.ts';
 
-const URL = 'https://accounts.loadtest.idp.example.org';
 const REGION = 'us-east-1';
 /** With the images of a release. */
 const ROLL_MS_MAX = 1_500_000;
 const SLOWLY = { msMax: 600_000, everyMs: 2000 };
-const SECONDS_MAX = ROLL_MS_MAX / 1000;
-const CONSOLE = ['--disable-warning=ExperimentalWarning', 'tools/rehearse.ts'];
 
 export function rollCases(rehearsal: () => WholeRehearsal): void {
   const releases: ChangedRelease[] = [];
@@ -50,15 +46,15 @@ export function rollCases(rehearsal: () => WholeRehearsal): void {
       'replaces the machines a few at a time, and no request fails',
       async () => {
         const before = await webheads();
+        const standing = await versionOf(before[0]?.name ?? '');
         const next = await release("process.title = 'the next webhead';");
-        const people = startPeople();
-        const { code, stderr } = await deploy(next);
-        expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-        expect(failuresOf(await people.stop())).toEqual([]);
+        const outcomes = await whilePeopleUse(rehearsal(), await signUpPerson(rehearsal()), async () =>
+          expect(await deploy(next)).toMatchObject({ code: 0, stderr: '' }),
+        );
+        expect(failures(outcomes)).toEqual([]);
         const after = await webheads();
         expect(after).toHaveLength(before.length);
-        const old = before.map(({ instanceId }) => instanceId);
-        expect(after.filter(({ instanceId }) => old.includes(instanceId))).toEqual([]);
+        for (const { name } of after) expect(await versionOf(name)).not.toBe(standing);
       },
       ROLL_MS_MAX,
     );
@@ -70,51 +66,29 @@ export function rollCases(rehearsal: () => WholeRehearsal): void {
         const standing = await versionOf(one?.name ?? '');
         // The check of the image starts it, too, but not as systemd does.
         const broken = await release("if (process.env['INVOCATION_ID'] !== undefined) process.exit(78);");
-        const people = startPeople();
-        const deployed = deploy(broken);
-        const stack = `aws cloudformation describe-stacks --region $R --stack-name $E-$R-services --query 'Stacks[0].StackStatus' --output text`;
-        await until('the deploy to hang', async () => (await operate('targets Webhead')).includes('unhealthy'), SLOWLY);
-        expect(await operate(stack)).toBe('UPDATE_IN_PROGRESS');
-        expect(await operate('did webhead')).toMatch(/Launching a new EC2 instance/);
+        const outcomes = await whilePeopleUse(rehearsal(), await signUpPerson(rehearsal()), async () => {
+          const deployed = deploy(broken);
+          const stack = `aws cloudformation describe-stacks --region $R --stack-name $E-$R-services --query 'Stacks[0].StackStatus' --output text`;
+          await until(
+            'the deploy to hang',
+            async () => (await operate('targets Webhead')).includes('unhealthy'),
+            SLOWLY,
+          );
+          expect(await operate(stack)).toBe('UPDATE_IN_PROGRESS');
+          expect(await operate('did webhead')).toMatch(/Launching a new EC2 instance/);
 
-        const [cancel = '', , cancelRefresh = ''] = commandsAfter('*End a deploy that hangs.*');
-        await operate(cancel);
-        await operate(cancelRefresh);
-        expect((await deployed).stderr).toMatch(/UPDATE_ROLLBACK_COMPLETE/);
-        expect(await operate(stack)).toBe('UPDATE_ROLLBACK_COMPLETE');
-        expect(failuresOf(await people.stop())).toEqual([]);
+          const [cancel = '', , cancelRefresh = ''] = commandsAfter('*End a deploy that hangs.*');
+          await operate(cancel);
+          await operate(cancelRefresh);
+          expect((await deployed).stderr).toMatch(/UPDATE_ROLLBACK_COMPLETE/);
+          expect(await operate(stack)).toBe('UPDATE_ROLLBACK_COMPLETE');
+        });
+        expect(failures(outcomes)).toEqual([]);
         for (const { name } of await webheads()) expect(await versionOf(name)).toBe(standing);
       },
       ROLL_MS_MAX,
     );
   });
-}
-
-interface People {
-  stop(): Promise<Readonly<Record<string, Outcome>>>;
-}
-
-/** They use the service until they are stopped. */
-function startPeople(): People {
-  const program = ['node', '--disable-warning=ExperimentalWarning', 'test/rehearse/whole/people.ts'];
-  let child: ChildProcess | undefined;
-  const said = new Promise<string>((resolve, reject) => {
-    const command = [...CONSOLE, 'exec', 'client', ...program, URL, String(SECONDS_MAX)];
-    child = execFile(process.execPath, command, (error, stdout) => (error === null ? resolve(stdout) : reject(error)));
-  });
-  said.catch(() => undefined);
-  return {
-    stop: async () => {
-      child?.stdin?.end();
-      return JSON.parse(await said) as Readonly<Record<string, Outcome>>;
-    },
-  };
-}
-
-function failuresOf(outcomes: Readonly<Record<string, Outcome>>): readonly string[] {
-  return Object.entries(outcomes).flatMap(([kind, { failed }]) =>
-    failed.map(({ at, took, said }) => `${kind} after ${at} ms, for ${took} ms: ${said}`),
-  );
 }
 
 /** Commands and comments of the runbook after some words, line by line. */

@@ -67,7 +67,7 @@ interface RefreshParts {
   readonly only: string | undefined;
 }
 
-export function createRefreshes(world: World, { balancers, network, settle, say, only }: RefreshParts): Refreshes {
+export function createRefreshes(world: World, { settle, say, only, ...parts }: RefreshParts): Refreshes {
   const runs: Run[] = [];
   const underWay = ({ region, groupName }: Pick<Refresh, 'region' | 'groupName'>) =>
     runs.find((one) => one.region === region && one.groupName === groupName && one.endedAt === undefined);
@@ -87,8 +87,7 @@ export function createRefreshes(world: World, { balancers, network, settle, say,
     const group = createGroup(world, {
       region,
       groupName,
-      balancers,
-      network,
+      ...parts,
       ...preferences,
       warmUpSeconds: preferences.warmUpSeconds / WARMS_UP_QUICKER,
     });

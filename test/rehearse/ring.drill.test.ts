@@ -1,0 +1,58 @@
+/** Operators look after the ring as on AWS: through a session, with volumes, snapshots, Auto Scaling and Systems Manager. */
+
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { until } from '../support/until.ts';
+import { inOperatorShell, shellAfter } from './whole/operator-shell.ts';
+import { openRehearsal, START_MS_MAX, type WholeRehearsal } from './whole/rehearsal.ts';
+
+const MS_MAX = 1_200_000;
+const SLOWLY = { msMax: 240_000, everyMs: 2000 };
+const [SESSION] = shellAfter('## How an operator reaches the ring', 'docs/ring-operation.md')
+  .replace('.idp.', '.loadtest.idp.')
+  .split(' &');
+
+let rehearsal: WholeRehearsal;
+beforeAll(async () => {
+  rehearsal = await openRehearsal();
+}, START_MS_MAX);
+afterAll(() => rehearsal?.stop(), START_MS_MAX);
+
+const piclIdp = (command: string) =>
+  inOperatorShell(
+    rehearsal,
+    [
+      // A group of processes of its own, which ends as a whole.
+      `set -m; ${SESSION} >/dev/null 2>&1 </dev/null & trap "kill -- -$!" EXIT; set +m`,
+      'for _ in {1..60}; do (: </dev/tcp/127.0.0.1/9042) 2>/dev/null && break; sleep 1; done',
+      `node tools/picl-idp.cjs ${command} --contact 127.0.0.1:9042`,
+    ].join('\n'),
+  );
+const accounts = () => piclIdp(`ring cql $E --execute 'SELECT uid, state, generation FROM picl_claims.accounts'`);
+const signUp = () =>
+  until('a sign-up', async () => (await rehearsal.console('sign-up', 'us-east-1')).code === 0, SLOWLY);
+
+describe('an operator', () => {
+  test(
+    'gives a node a new volume and all its rows, and doctor finds nothing at fault',
+    async () => {
+      expect(await piclIdp('ring replace $E --node ring-5 --new-volume --yes')).toMatch(/ring-5 has its rows again$/);
+      expect(await piclIdp(`doctor $E --assembly ${rehearsal.assembly}`)).toMatch(/ring nodes: 6 give signs of life/);
+    },
+    MS_MAX,
+  );
+
+  test(
+    'puts the whole ring back to its snapshots, and people go on',
+    async () => {
+      await signUp();
+      const before = await accounts();
+      expect(await rehearsal.console('backup')).toMatchObject({ code: 0, stderr: '' });
+      await piclIdp(`ring cql $E --execute 'TRUNCATE picl_claims.accounts'`);
+      const { backups } = JSON.parse(await piclIdp('ring restore $E --json'));
+      await piclIdp(`ring restore $E --all --backup ${backups.at(-1).name} --yes`);
+      expect(await accounts()).toBe(before);
+      await signUp();
+    },
+    MS_MAX,
+  );
+});

@@ -1,0 +1,50 @@
+/** People who use a rehearsal while something happens to it, as tests see them. */
+
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { expect } from '@jest/globals';
+import type { Credentials } from '../../../tools/rehearse/journey.ts';
+import type { Outcome } from './people.ts';
+import type { WholeRehearsal } from './rehearsal.ts';
+
+export type Outcomes = Readonly<Record<string, Outcome>>;
+
+export interface Person extends Credentials {
+  /** The public zone of the environment. */
+  readonly zone: string;
+}
+
+export async function signUpPerson(rehearsal: WholeRehearsal, zone = 'loadtest.idp.example.org'): Promise<Person> {
+  const { stdout, stderr } = await rehearsal.console('sign-up', 'us-east-1');
+  const [, email, password] = /^(\S+@\S+) with the password (\S+) syncs$/m.exec(stdout) ?? [];
+  if (email === undefined || password === undefined) throw new Error(`nobody could sign up: ${stderr}`);
+  return { email, password, zone };
+}
+
+/** Nothing happens before they have signed in, however long a busy machine takes for that. */
+export async function whilePeopleUse(
+  rehearsal: WholeRehearsal,
+  { email, password, zone }: Person,
+  happens: () => Promise<unknown>,
+): Promise<Outcomes> {
+  const program = [process.execPath, '--disable-warning=ExperimentalWarning', 'test/rehearse/whole/people.ts'];
+  const urls = [`https://accounts.${zone}`, `https://tokens.${zone}/1.0/sync/1.5`];
+  const people = rehearsal.begin('client', ...program, ...urls, email, password);
+  const [complaints, closed] = [text(people.stderr), once(people, 'close')];
+  const hasBegun = await Promise.race([once(people.stdout, 'data').then(() => true), closed.then(() => false)]);
+  if (!hasBegun) throw new Error(`nobody could sign in: ${await complaints}`);
+  const said = text(people.stdout);
+  await happens().finally(() => people.stdin.end());
+  expect(await complaints).toBe('');
+  return JSON.parse(await said) as Outcomes;
+}
+
+/** @param options.exceptInFlight leaves out, of each kind, the one request that was on its way when the machine died. */
+export function failures(outcomes: Outcomes, { exceptInFlight = false } = {}): readonly string[] {
+  return Object.entries(outcomes).flatMap(([kind, { answered, failed }]) => [
+    ...(answered === 0 ? [`${kind} was never answered`] : []),
+    ...failed
+      .slice(exceptInFlight ? 1 : 0)
+      .map(({ at, took, said }) => `${kind} after ${at} ms, for ${took} ms: ${said}`),
+  ]);
+}
