@@ -13,7 +13,7 @@ import { readQueue } from '../platform/queue-reader.ts';
 import { readJsonSecret, readPairSecrets } from '../platform/secrets.ts';
 import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS } from '../storage/commands/table.ts';
 import { openJournal } from '../storage/journal/journal.ts';
-import { awaitFirstAttempt } from '../storage/lazy-store.ts';
+import { openAtStart } from '../storage/lazy-store.ts';
 import { openStore, type Store } from '../storage/open.ts';
 import { storeOf } from '../storage/settings.ts';
 import { createAssignmentCommands } from './assignments/assign-user.ts';
@@ -118,7 +118,7 @@ await runService({
             log,
             onMessage: (body) => handleBounceMessage(body, { store, now, log }),
           });
-    if (config.DBWRITER_STORE === 'cassandra') await awaitFirstAttempt(store);
+    if (config.DBWRITER_STORE === 'cassandra') await openAtStart(store);
     // Opens the store now rather than at the first write. A failure is logged by the store itself, and tried again later.
     store
       .ping()

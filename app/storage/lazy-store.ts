@@ -9,6 +9,10 @@ interface Closable {
   close(): Promise<void>;
 }
 
+interface Pinged {
+  ping(): Promise<unknown>;
+}
+
 /** After a failed attempt, requests do not try again for this long. */
 const RETRY_MS = 250;
 /** The reason is logged at most this often, and not for each refused call. */
@@ -17,7 +21,10 @@ const LOG_EVERY_MS = 60_000;
 const WAIT_MS_MAX = 2000;
 /** So many such waits: opening a ring waits for each of its nodes that is away. */
 const FIRST_WAITS_MAX = 6;
+/** How often a service that began without its store looks for it, though nobody asks. */
+const LOOK_EVERY_MS = 5000;
 const OPENING = 'the store is being opened';
+const CLOSED = 'the store is closed';
 
 interface LazyStoreOptions {
   readonly now: () => number;
@@ -55,7 +62,7 @@ export function createLazyStore<Store extends Closable>(
     }
   };
   const store = async (): Promise<Store> => {
-    if (closed) throw new StoreUnavailable('the store is closed');
+    if (closed) throw new StoreUnavailable(CLOSED);
     if (opened !== undefined) return opened;
     if (opening === undefined && now() - failure.at < failure.retryMs) throw failure.refusal;
     opening ??= openOnce();
@@ -89,16 +96,24 @@ export function createLazyStore<Store extends Closable>(
 
 /**
  * Opens a lazy store now, and resolves when that has succeeded or failed, or after 12 s. For a service that is about to listen: its balancer
- * asks nothing of the store, and would send it people while it still connects.
+ * asks nothing of the store, and would send it people while it still connects. Without success it goes on trying until the store is open or
+ * closed: otherwise the first person after the ring's return would wait for the connection, and be refused.
  */
-export async function awaitFirstAttempt(store: { ping(): Promise<unknown> }): Promise<void> {
-  for (let wait = 0; wait < FIRST_WAITS_MAX; wait += 1) {
-    const isOpening = await store.ping().then(
-      () => false,
-      (error: unknown) => error instanceof StoreUnavailable && error.message === OPENING,
-    );
-    if (!isOpening) return;
-  }
+export async function openAtStart(store: Pinged, lookEveryMs = LOOK_EVERY_MS): Promise<void> {
+  let refusal: string | undefined = OPENING;
+  for (let wait = 0; wait < FIRST_WAITS_MAX && refusal === OPENING; wait += 1) refusal = await refusalOfPing(store);
+  const lookAgain = (last: string | undefined): void => {
+    if (last === undefined || last === CLOSED) return;
+    setTimeout(() => void refusalOfPing(store).then(lookAgain), lookEveryMs).unref();
+  };
+  lookAgain(refusal);
+}
+
+function refusalOfPing(store: Pinged): Promise<string | undefined> {
+  return store.ping().then(
+    () => undefined,
+    (error: unknown) => (error instanceof StoreUnavailable ? error.message : ''),
+  );
 }
 
 /** The error for callers. The full reason is logged once; callers get only the part that anybody may read. */

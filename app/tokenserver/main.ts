@@ -14,7 +14,7 @@ import { readQueue } from '../platform/queue-reader.ts';
 import { readJsonSecret, readPairSecrets } from '../platform/secrets.ts';
 import { createServiceCaller } from '../platform/service-call/caller.ts';
 import { ASSIGNMENT_COMMANDS, type AssignmentWriter } from '../storage/commands/table.ts';
-import { awaitFirstAttempt } from '../storage/lazy-store.ts';
+import { openAtStart } from '../storage/lazy-store.ts';
 import { openAssignmentReader } from '../storage/open.ts';
 import { createRemoteWriter } from '../storage/remote/writer.ts';
 import { storeOf } from '../storage/settings.ts';
@@ -77,7 +77,7 @@ await runService({
     });
     await addWebHook(app, config, { writer, usersHost });
     const events = await readEvents(config, { writer, usersHost, log });
-    if (config.TOKENSERVER_STORE === 'cassandra') await awaitFirstAttempt(reader);
+    if (config.TOKENSERVER_STORE === 'cassandra') await openAtStart(reader);
     await app.listen({ host: config.TOKENSERVER_LISTEN_HOST, port: config.TOKENSERVER_PORT });
     logListening({ http: listeningPort(app) });
     log.info({ port: listeningPort(app) }, 'listening');

@@ -9,7 +9,7 @@ import type { RunningService, ServiceContext } from '../platform/lifecycle.ts';
 import { readPairSecrets } from '../platform/secrets.ts';
 import { createServiceCaller } from '../platform/service-call/caller.ts';
 import { COMMANDS } from '../storage/commands/table.ts';
-import { awaitFirstAttempt } from '../storage/lazy-store.ts';
+import { openAtStart } from '../storage/lazy-store.ts';
 import { openReader } from '../storage/open.ts';
 import { createRemoteWriter } from '../storage/remote/writer.ts';
 import { storeOf } from '../storage/settings.ts';
@@ -91,7 +91,7 @@ export async function startWorker({ log, environment }: ServiceContext): Promise
         redirectDomain: config.WEBHEAD_REDIRECT_DOMAIN,
       }),
   });
-  if (config.WEBHEAD_STORE === 'cassandra') await awaitFirstAttempt(reader);
+  if (config.WEBHEAD_STORE === 'cassandra') await openAtStart(reader);
   await app.listen({ host: config.WEBHEAD_LISTEN_HOST, port: config.WEBHEAD_PORT });
   return {
     stop: async () => {

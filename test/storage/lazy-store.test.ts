@@ -1,9 +1,11 @@
 /** A store that is opened when it is first needed. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { StoreUnavailable } from '../../app/storage/errors.ts';
-import { awaitFirstAttempt, createLazyStore } from '../../app/storage/lazy-store.ts';
+import { createLazyStore, openAtStart } from '../../app/storage/lazy-store.ts';
+import { until } from '../support/until.ts';
 
 function make({ failures = 0, retryMsMax = 250 } = {}) {
   const counts = { opened: 0, closed: 0 };
@@ -135,7 +137,26 @@ test.each([
       await end();
       return { ping: async () => undefined, close: async () => undefined };
     };
-    await awaitFirstAttempt(createLazyStore(open, { now: Date.now, log: pino({ enabled: false }) }));
+    const store = createLazyStore(open, { now: Date.now, log: pino({ enabled: false }) });
+    await openAtStart(store);
     expect(hasEnded).toBe(true);
+    await store.close();
   },
 );
+
+test('a service that began without its store opens it as soon as it is there, though nobody asks, and then leaves it alone', async () => {
+  const counts = { attempts: 0, pings: 0 };
+  const open = async () => {
+    counts.attempts += 1;
+    if (counts.attempts < 3) throw new Error('no ring');
+    const ping = async () => {
+      counts.pings += 1;
+    };
+    return { ping, close: async () => undefined };
+  };
+  await openAtStart(createLazyStore(open, { now: Date.now, log: pino({ enabled: false }) }), 10);
+  expect(counts).toEqual({ attempts: 1, pings: 0 });
+  await until('the store is open', async () => counts.pings > 0);
+  await sleep(100);
+  expect(counts).toEqual({ attempts: 3, pings: 1 });
+});
