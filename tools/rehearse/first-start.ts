@@ -88,7 +88,6 @@ function checkedUrls({ registry }: World, only = ''): readonly string[] {
   });
 }
 
-/** Services look for their ring once a minute at most. */
 async function untilWell(urls: readonly string[]): Promise<void> {
   const deadline = Date.now() + WELL_MS_MAX;
   for (const url of new Set(urls)) {

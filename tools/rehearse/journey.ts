@@ -1,6 +1,7 @@
 /** A person's first minutes: an account, its mail, a session, a certificate, tokens. Runs in the room, where the public names lead to the rehearsal. */
 
 import { createHash, randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Agent, fetch as fetchBy } from 'undici';
 import { type BrowserIdKeyPair, makeBackedAssertion, makeBrowserIdKeyPair } from '../../app/client/browserid.ts';
 import { type AccountsClient, createAccountsClient } from '../../app/client/client.ts';
@@ -11,6 +12,8 @@ import { lastMailOf } from '../prove/services/mailbox.ts';
 const FIREFOX = '5882386c6d801776';
 const HOUR_MS = 3_600_000;
 const MINUTE_MS = 60_000;
+const TOKEN_TRIES_MAX = 4;
+const TOKEN_PAUSE_MS = 3000;
 
 export interface Places {
   readonly accountsUrl: string;
@@ -81,7 +84,7 @@ async function syncByCertificate(client: AccountsClient, { sessionToken, kB, tok
   const request = { publicKey: keyPair.publicKey, durationMs: HOUR_MS };
   const certificate = await step('got a certificate', () => client.signCertificate(sessionToken, request));
   const headers = await syncHeaders(keyPair, { certificate, kB, tokensUrl, lastsMs: MINUTE_MS });
-  await step('got a token of Sync for an assertion', () => askTokenServer(tokensUrl, headers));
+  await step('got a token of Sync for an assertion', () => askTokenServer(tokensUrl, headers, step));
 }
 
 /** The headers by which somebody with a certificate asks for a token of Sync. */
@@ -102,11 +105,17 @@ async function syncByAccessToken(client: AccountsClient, { sessionToken, kB, tok
   const made = await client.scopedKeyData(sessionToken, asked);
   const { kid } = deriveSyncKey({ kB, keysChangedAt: made[SYNC_SCOPE]?.keyRotationTimestamp ?? 0 });
   const headers = { authorization: `Bearer ${accessToken}`, 'x-keyid': kid };
-  await step('got a token of Sync for an OAuth token', () => askTokenServer(tokensUrl, headers));
+  await step('got a token of Sync for an OAuth token', () => askTokenServer(tokensUrl, headers, step));
 }
 
-async function askTokenServer(url: string, headers: Readonly<Record<string, string>>): Promise<void> {
-  const answer = await fetch(url, { headers });
-  const body = await answer.text();
-  if (answer.status !== 200) throw new Error(`no token of Sync: ${answer.status} ${body}`);
+/** A first token takes several decisions of all regions, which ring nodes that have just started, on few cores, may not make in time. */
+async function askTokenServer(url: string, headers: Readonly<Record<string, string>>, step: Do): Promise<void> {
+  for (let tries = 1; ; tries += 1) {
+    const answer = await fetch(url, { headers });
+    const body = await answer.text();
+    if (answer.status === 200) return;
+    if (answer.status !== 503 || tries === TOKEN_TRIES_MAX)
+      throw new Error(`no token of Sync: ${answer.status} ${body}`);
+    await step('was told to ask the token server again, and waited', () => sleep(TOKEN_PAUSE_MS));
+  }
 }
