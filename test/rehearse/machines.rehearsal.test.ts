@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { fetchMoto } from '../../tools/moto/moto.ts';
 import { enterRoom, IMAGE_MS_MAX, serviceImage } from './support/enter-room.ts';
 import type { SmallRoom } from './support/small-room.ts';
 import { INTERFACE_TAG, TARGETS } from './support/small-stack.ts';
@@ -17,6 +18,7 @@ const folder = mkdtempSync(join(tmpdir(), 'picl-idp-machines-'));
 let room: SmallRoom;
 
 beforeAll(async () => {
+  await fetchMoto();
   room = enterRoom({ image: await serviceImage(), folder });
   await until(names, ['keeper-1.us-east-1', 'service-1.us-east-1', 'service-2.us-east-1']);
 }, IMAGE_MS_MAX);

@@ -59,6 +59,11 @@ interface MotoOptions {
   readonly managedPolicies?: boolean;
 }
 
+/** Installs moto unless it is there, for whoever starts it where no package can be fetched. */
+export async function fetchMoto(): Promise<void> {
+  await (await startMoto()).stop();
+}
+
 /**
  * Starts moto on a free port of 127.0.0.1, with nothing in it but each region's default network.
  * It ends with this process, however this process ends: it reads its standard input, and stops when that closes.

@@ -8,7 +8,7 @@ import { readAssembly, stacksOf } from '../../operator/assembly.ts';
 import type { TemplatesOptions } from '../../operator/options.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
-import { startMoto } from '../moto/moto.ts';
+import { fetchMoto } from '../moto/moto.ts';
 import { fetchOpenSearch } from '../opensearch/server.ts';
 import { claimPlace, FOLDER, writePid } from './console/place.ts';
 import { readHost, unmetNeeds } from './host-needs.ts';
@@ -44,7 +44,7 @@ export async function start({ environment, only, keep, assembly, json }: StartOp
   }
   // What comes from the network comes before the room, which has none.
   await fetchOpenSearch();
-  await (await startMoto()).stop();
+  await fetchMoto();
   removeLeftBehind();
   // On the disk, where volumes have room.
   const folder = keep ? join(CACHE, environment) : mkdtempSync(join(CACHE, `${ONCE}${process.pid}-`));

@@ -2,6 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { fetchMoto } from '../../../tools/moto/moto.ts';
 
 interface RoomOptions {
   /** Is seen at /run/rehearsal inside. */
@@ -15,6 +16,7 @@ export async function runInRoom(
   { folder, msMax }: RoomOptions,
 ): Promise<unknown> {
   const node = [process.execPath, '--disable-warning=ExperimentalWarning', program];
+  await fetchMoto();
   const { stdout } = await promisify(execFile)('tools/rehearse/room.sh', [folder, ...node, ...parameters], {
     timeout: msMax,
   });
