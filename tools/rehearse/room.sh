@@ -43,5 +43,10 @@ exec setpriv --pdeathsig KILL setsid \
     ip link set lo up
     # Where the kernel shares processors by sessions, each unit of each machine has one, and all of AWS this one alone: metadata would come too late.
     [ ! -w /proc/self/autogroup ] || echo -10 >/proc/self/autogroup || true
-    exec "$@"
+    # The shell stays the first process, since it reaps orphans. One that nobody reaps, as of an interrupted nsenter, keeps its machine from ever ending.
+    "$@" <&0 &
+    command=$!
+    trap "kill -TERM $command" INT TERM HUP
+    while kill -0 "$command" 2>/dev/null; do wait "$command" || true; done
+    wait "$command"
   ' room "$folder" "$@"

@@ -36,7 +36,6 @@ const say = (line: string) =>
   process.stdout.write(values.json ? `${JSON.stringify({ seconds: elapsed(), line })}\n` : `${clock()}  ${line}\n`);
 const clock = () => `${Math.floor(elapsed() / 60)}:${String(elapsed() % 60).padStart(2, '0')}`;
 
-// The first process of a room gets no signal that it does not ask for.
 const ended = Promise.withResolvers<void>();
 let isEnding = false;
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) {

@@ -33,6 +33,8 @@ export function enterRoom({ image, folder }: { readonly image: string; readonly 
   const child = spawn('tools/rehearse/room.sh', [folder, process.execPath, ...program], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
+  // A room that has ended is told of by the question that it does not answer.
+  child.stdin.on('error', () => undefined);
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const ask =
     (method: string) =>
