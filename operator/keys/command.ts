@@ -38,7 +38,7 @@ function renewCommand(): Command {
     )
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
-    .option('--all', 'also when all hold for longer', false)
+    .option('--all', 'also when all hold for longer, but for those made in the last hour', false)
     .addOption(
       new Option('--passwords', "new passwords for the ring's roles, in place of certificates").conflicts('all'),
     )

@@ -42,6 +42,8 @@ export async function renewCertificates(
       if (!json) output.log(`${renewed.secret.name}: ${stateText(renewed)}`);
     };
     const found = await renewSecrets(secrets, { store, environment, now: Date.now, all, dryRun, onRenewed });
+    if (all && !json && found.some(({ state }) => state === 'kept'))
+      output.log('those that were made in the last hour are kept, so that a run that was stopped goes on behind them');
     const renewed = found.filter(({ state }) => state === 'renewed').map(({ secret }) => secret);
     const replicated = renewed.length === 0 ? [] : await waitAndPrint(renewed, { store, json, output });
     if (json) {
