@@ -26,6 +26,7 @@ interface RunOptions {
 export async function proveRow(row: ProofRow, { environment, seed, scale, progress }: RunOptions): Promise<ProvenRow> {
   const { name, bar, run } = row;
   const startedAt = performance.now();
+  let proven: ProvenRow;
   try {
     const runName = `${name.replace('.', '-')}-${randomBytes(4).toString('hex')}`;
     const report = (text: string) => progress(`${name}: ${text}`);
@@ -33,10 +34,14 @@ export async function proveRow(row: ProofRow, { environment, seed, scale, progre
     const result = await run({ environment, seed: crc32(`${name} ${seed}`) >>> 1, runName, scale, progress: report });
     const ratio = result.value / result.limit;
     const pass = ratio <= bar && result.findings.every(({ holds }) => holds);
-    return { name, ...result, ratio, bar, pass, seed, seconds: Math.round((performance.now() - startedAt) / 1000) };
-  } finally {
-    await environment.mend(progress);
+    proven = { name, ...result, ratio, bar, pass, seed, seconds: Math.round((performance.now() - startedAt) / 1000) };
+  } catch (error) {
+    // Why the row failed matters more than that its ring cannot be mended then.
+    await environment.mend(progress).catch(() => undefined);
+    throw error;
   }
+  await environment.mend(progress);
+  return proven;
 }
 
 /** The lines that a reader is shown of a row. */
