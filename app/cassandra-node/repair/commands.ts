@@ -2,12 +2,14 @@
 
 import * as z from 'zod';
 import { nodeCommand } from '../commands/node-command.ts';
-import { begins, looksAt, REPAIRED } from './questions.ts';
+import { begins, javaStart, looksAt, REPAIRED } from './questions.ts';
 import { record } from './records.ts';
 
 /** Cassandra reads what it is to repair before it answers. */
 const BEGIN_MS_MAX = 20_000;
 const NO_PARAMETERS = z.strictObject({});
+/** Of Cassandra, in ms: a number means the same repair for as long as this is the same. */
+const startedAt = z.number();
 
 export const REPAIR_COMMANDS = {
   'repair-begin': nodeCommand({
@@ -19,20 +21,20 @@ export const REPAIR_COMMANDS = {
       ranges: z.enum(['own', 'primary']),
       withoutAway: z.boolean().optional(),
     }),
-    answer: z.object({ number: z.number() }),
+    answer: z.object({ number: z.number(), startedAt }),
     questionMsMax: BEGIN_MS_MAX,
     run: async ({ management }, request) => {
-      const [number] = await management.ask(begins(request));
-      return { number };
+      const [number, { StartTime }] = await management.ask(begins(request), javaStart);
+      return { number, startedAt: StartTime };
     },
   }),
   'repair-look': nodeCommand({
     description: 'Says how a repair stands, by its number.',
     parameters: z.strictObject({ number: z.int().min(1) }),
-    answer: z.object({ state: z.enum(['running', 'done', 'failed', 'unknown']), said: z.string() }),
+    answer: z.object({ state: z.enum(['running', 'done', 'failed', 'unknown']), said: z.string(), startedAt }),
     run: async ({ management }, { number }) => {
-      const [state] = await management.ask(looksAt(number));
-      return state;
+      const [state, { StartTime }] = await management.ask(looksAt(number), javaStart);
+      return { ...state, startedAt: StartTime };
     },
   }),
   'repair-note': nodeCommand({

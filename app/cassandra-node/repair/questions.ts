@@ -40,7 +40,7 @@ export function begins({ keyspace, what, ranges, withoutAway = false }: RepairRe
 }
 
 export interface RepairState {
-  /** `unknown`: Cassandra has started again since, or the repair ended more than a day ago. */
+  /** `unknown`: no thread has taken it up yet, Cassandra has started again since, or it ended more than a day ago. */
   readonly state: 'running' | 'done' | 'failed' | 'unknown';
   /** What Cassandra says of it, for people. */
   readonly said: string;
@@ -64,9 +64,12 @@ export function looksAt(number: number): Question<RepairState> {
   return executes(SERVICE, { operation: 'getParentRepairStatus', parameters: [number] }, answer);
 }
 
+/** In ms. Repairs are numbered anew after each start. */
+export const javaStart = reads('java.lang:type=Runtime', { StartTime: count });
+
 /** What Cassandra says of the rounds that it does by its own schedule. */
 export const scheduledRound = [
-  reads('java.lang:type=Runtime', { StartTime: count }),
+  javaStart,
   reads(`${FULL_METRICS},name=RepairsInProgress`, { Value: count }),
   reads(`${FULL_METRICS},name=FailedTokenRangesCount`, { Value: count }),
   reads(`${FULL_METRICS},name=SkippedTokenRangesCount`, { Value: count }),

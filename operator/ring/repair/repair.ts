@@ -85,7 +85,7 @@ async function repairKeyspace(node: PlannedNode, keyspace: string, parts: Repair
     if ((await repairedSince(session, asked)) === 'done') return tell('already');
   }
   tell('begun');
-  const { number } = await hosts.ask(node, 'repair-begin', {
+  const { number, startedAt } = await hosts.ask(node, 'repair-begin', {
     keyspace,
     what: 'rows',
     ranges,
@@ -93,11 +93,12 @@ async function repairKeyspace(node: PlannedNode, keyspace: string, parts: Repair
   });
   if (number > 0)
     await gate({ ...waits, onWaiting }, async () => {
-      const { state, said } = await hosts.ask(node, 'repair-look', { number });
-      if (state === 'running') return RUNS;
-      if (state === 'done') return undefined;
-      const why = state === 'unknown' ? 'Cassandra has started again meanwhile' : said;
-      throw new ClusterRefused(`${keyspace} of ${node.name} is not repaired: ${why}`);
+      const look = await hosts.ask(node, 'repair-look', { number });
+      const failure = (why: string) => new ClusterRefused(`${keyspace} of ${node.name} is not repaired: ${why}`);
+      if (look.startedAt !== startedAt) throw failure('Cassandra has started again meanwhile');
+      if (look.state === 'failed') throw failure(look.said);
+      // It is unknown until a thread has taken it up.
+      return look.state === 'done' ? undefined : RUNS;
     });
   tell('done');
 }

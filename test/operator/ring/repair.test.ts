@@ -20,16 +20,17 @@ type Row = Readonly<Record<string, unknown>>;
 interface RepairCase {
   readonly only?: string;
   readonly since?: number;
-  /** How each repair ends. */
-  readonly ends?: { readonly state: 'done' | 'failed' | 'unknown'; readonly said: string };
+  /** How repairs stand, one look after the other; done from then on. */
+  readonly looks?: readonly { readonly state: string; readonly said?: string; readonly startedAt?: number }[];
   /** What each node sees, one look after the other. */
   readonly live?: readonly (readonly string[])[];
   /** Rows of repairs that the ring remembers. */
   readonly repairs?: readonly Row[];
 }
 
-async function repairing({ only, since, ends, live = [], repairs = [] }: RepairCase) {
+async function repairing({ only, since, looks = [], live = [], repairs = [] }: RepairCase) {
   const seen = [...live];
+  const toCome = [...looks];
   const told: string[] = [];
   const asked: unknown[] = [];
   const noted: string[] = [];
@@ -39,8 +40,11 @@ async function repairing({ only, since, ends, live = [], repairs = [] }: RepairC
       live: seen.shift() ?? NODES.map(({ address }) => address),
       keyspaces: ['system', 'system_auth', 'picl', 'picl_claims'],
     }),
-    'repair-begin': async ({ name }, { keyspace, ranges }) => ({ number: asked.push(`${name} ${keyspace} ${ranges}`) }),
-    'repair-look': async () => ends ?? { state: 'done', said: 'well' },
+    'repair-begin': async ({ name }, { keyspace, ranges }) => ({
+      number: asked.push(`${name} ${keyspace} ${ranges}`),
+      startedAt: 1,
+    }),
+    'repair-look': async () => ({ state: 'done', said: 'well', startedAt: 1, ...toCome.shift() }),
     'repair-note': async ({ name }) => {
       noted.push(name);
       return {};
@@ -92,10 +96,18 @@ test('a node that is away is waited for, and named', async () => {
 
 test.each([
   [{ state: 'failed', said: 'a replica is away' }, 'picl_claims of ring-1 is not repaired: a replica is away'],
-  [{ state: 'unknown', said: '' }, 'picl_claims of ring-1 is not repaired: Cassandra has started again meanwhile'],
+  [{ state: 'unknown', startedAt: 2 }, 'picl_claims of ring-1 is not repaired: Cassandra has started again meanwhile'],
+  // Another repair has its number by now.
+  [{ state: 'done', startedAt: 2 }, 'picl_claims of ring-1 is not repaired: Cassandra has started again meanwhile'],
 ] as const)('a repair that ends as %j ends the command, and is not noted', async (ends, message) =>
-  expect(await repairing({ ends })).toMatchObject({ error: message, noted: [] }),
+  expect(await repairing({ looks: [ends] })).toMatchObject({ error: message, noted: [] }),
 );
+
+test('a repair that Cassandra has not yet taken up is waited for', async () =>
+  expect(await repairing({ only: 'ring-1', looks: [{ state: 'unknown' }, { state: 'running' }] })).toMatchObject({
+    error: undefined,
+    noted: ['ring-1'],
+  }));
 
 test('what was repaired by hand since is left out, and what failed or was scheduled is not', async () => {
   const done = { finished_at: new Date(), exception_message: null, options: BY_HAND };
