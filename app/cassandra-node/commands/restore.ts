@@ -6,10 +6,17 @@ import { readOrigin } from '../../machine/origin.ts';
 import { readIfThere, writeConfiguration } from '../configuration/files.ts';
 import { forgetJoinMode, isRestore, readJoinMode } from '../configuration/joining.ts';
 import { awaitsRestore } from '../configuration/restored.ts';
+import { reloadCertificates } from '../configuration/running.ts';
+import { endSeclusion } from '../configuration/seclusion.ts';
 import { isMounted, lastMemberAt } from '../configuration/volume.ts';
+import { reads } from '../management/client.ts';
 import { foldersOf, nodeCommand } from './node-command.ts';
 
 const RESTORED_FILE = 'ring-restored';
+/** Cassandra tries certificates before it uses them. */
+const RELOAD_MS_MAX = 20_000;
+
+const started = reads('org.apache.cassandra.db:type=StorageService', { Initialized: z.boolean() });
 
 export const RESTORE_COMMANDS = {
   'restore-look': nodeCommand({
@@ -35,6 +42,18 @@ export const RESTORE_COMMANDS = {
         memberAt: await lastMemberAt(data),
         ringRestoredAt: Number((await readIfThere(join(data, RESTORED_FILE))) ?? 0),
       };
+    },
+  }),
+  'restore-meet': nodeCommand({
+    description: 'Has a restored node talk with the others, as soon as it tells them not to ask it.',
+    parameters: z.strictObject({}),
+    answer: z.object({ state: z.enum(['starting', 'done']) }),
+    questionMsMax: RELOAD_MS_MAX,
+    run: async (node) => {
+      const [{ Initialized }] = await node.management.ask(started);
+      if (!Initialized) return { state: 'starting' as const };
+      await endSeclusion(foldersOf(node).configuration, () => reloadCertificates(node.management));
+      return { state: 'done' as const };
     },
   }),
   'restore-end': nodeCommand({

@@ -19,6 +19,7 @@ import {
 } from './own-configuration.ts';
 import type { RenderedFile } from './render.ts';
 import { reloadCertificates, runningDifferences, setRunning } from './running.ts';
+import { isSecluded, secluded } from './seclusion.ts';
 import { takeVolume } from './volume.ts';
 
 const HOUR_MS = 3_600_000;
@@ -89,7 +90,8 @@ async function render({ environment, log, now }: CommandParts, options: RenderOp
   const unbegun = removeUnbegunSegments(config.RING_NODE_DATA_FOLDER);
   if (unbegun.length > 0) log.warn({ files: unbegun }, 'the disk was full: empty files of the commit log are removed');
   const startedWith = { name: STARTED_WITH_FILE, text: startedWithText(files, { now: now(), joins }) };
-  await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, [...files, startedWith]);
+  const written = joins === 'restore-node' ? secluded(files) : files;
+  await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, [...written, startedWith]);
   log.info({ files: files.map(({ name }) => name) }, 'configuration written');
 }
 
@@ -103,7 +105,8 @@ async function inspect(parts: CommandParts): Promise<Inspection> {
   const config = readRingNodeConfig(parts.environment);
   const folder = config.RING_NODE_CONFIGURATION_FOLDER;
   const startedWith = await readStartedWith(folder);
-  const wanted = await wantedFiles(config, { now: parts.now(), joins: startedWith?.joins });
+  const files = await wantedFiles(config, { now: parts.now(), joins: startedWith?.joins });
+  const wanted = startedWith?.joins === 'restore-node' && (await isSecluded(folder)) ? secluded(files) : files;
   const onDisk = await filesOnDisk(
     folder,
     wanted.map(({ name }) => name),

@@ -71,6 +71,8 @@ export function javaArguments(description: RingNodeDescription): string {
     `-Dcassandra-rackdc.properties=${pathToFileURL(`${configurationFolder}/cassandra-rackdc.properties`)}`,
     `-Dcassandra.storagedir=${dataFolder}`,
     `-Dlogback.configurationFile=${configurationFolder}/logback.xml`,
+    // Cassandra closes its standard output once it has started.
+    ...(description.logFolder === undefined ? ['-Dcassandra-foreground=yes'] : []),
     // Ring nodes are known by address. A resolver that does not answer would block queries of `system_views.gossip_info`.
     `-Djdk.net.hosts.file=${configurationFolder}/${HOSTS_FILE}`,
     // The schedule of repairs is set in cassandra.yaml. This adds a column to the tables that hold the schema, so that all nodes need it.
@@ -101,11 +103,18 @@ const REPLAYED_WITHOUT_RIGHTS = [
   ...['roles', 'role_members', 'network_permissions'].map((table) => `system_auth.${table}`),
 ];
 
+const ASIDE = [
+  // Others do not ask a node that has not joined, but for its own clients it would count itself among a quorum.
+  '-Dcassandra.join_ring=false',
+  '-Dcassandra.start_native_transport=false',
+  // It starts secluded, and cannot ask others whose its address is: `ring restore` does.
+  '-Dcassandra.allow_unsafe_join=true',
+];
+
 function joinArguments(joins: JoinMode | undefined, address: string): readonly string[] {
   // Cassandra heeds it until the node is a member.
   if (joins === 'replace') return [`-Dcassandra.replace_address_first_boot=${address}`];
-  // Others do not ask a node that has not joined, but for its own clients it would count itself among a quorum.
-  if (joins === 'restore-node') return ['-Dcassandra.join_ring=false', '-Dcassandra.start_native_transport=false'];
+  if (joins === 'restore-node') return ASIDE;
   if (joins === 'restore-ring') return [`-Dcassandra.replayList=${REPLAYED_WITHOUT_RIGHTS.join(',')}`];
   return [];
 }

@@ -21,6 +21,8 @@ export const nodeStatus = z
     joining: addresses,
     /** Addresses of all members of the ring, up or down. */
     members: addresses,
+    /** Of all members, by address. Older releases do not say. */
+    hostIds: z.record(z.string(), z.string()).readonly().optional(),
     /** All keyspaces, also Cassandra's own. */
     keyspaces: z.array(z.string()).readonly(),
     /** Addresses of live nodes by their version: one version is agreement. */
@@ -50,6 +52,7 @@ export async function readStatus(management: ManagementClient, name: string): Pr
     awayMs: await timesAway(management, unreachable),
     joining: own.JoiningNodes,
     members: Object.keys(hostIds),
+    hostIds,
     keyspaces,
     schemaVersions: schemaVersions(own, gossiped),
     nativeTransport: own.NativeTransportRunning,

@@ -13,6 +13,7 @@ import type { NodeWorkParts } from '../work-on-ring.ts';
 import { giveVolume, isAt, reachMachine, refuseHalfRestored } from './volumes.ts';
 
 const DAY_MS = 86_400_000;
+const INSTEAD = 'take a newer one, or picl-idp ring replace --new-volume, which needs none';
 
 /**
  * Goes on after a stop, from what the turn and the node's volume say.
@@ -39,7 +40,9 @@ export async function restoreNode(backup: Backup, parts: NodeWorkParts): Promise
       await hosts.admit(node, 'restore-node');
     }
     await awaitStep(`${name} starts aside`, parts, async () => {
-      const { live, schemaVersions } = await statusAtStart(hosts, node);
+      const { live, schemaVersions, hostId } = await statusAtStart(hosts, node);
+      await refuseFormer(hostId, others, parts);
+      if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra starts';
       if (!others.every(({ address }) => live.includes(address))) return 'it does not see all others';
       return Object.keys(schemaVersions).length === 1 ? undefined : 'it has the schema of its backup';
     });
@@ -47,6 +50,8 @@ export async function restoreNode(backup: Backup, parts: NodeWorkParts): Promise
     await turn?.begin(repaired);
   }
   await awaitStep(`${name} joins`, parts, async () => {
+    // It may have started again since its repair.
+    if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra starts';
     await hosts.ask(node, 'join');
     return faultsOf(hosts, plan.nodes);
   });
@@ -57,14 +62,21 @@ export async function restoreNode(backup: Backup, parts: NodeWorkParts): Promise
 
 /** A repair gives all others what the node has and they have not. @param at of its rows, in ms. */
 async function refuseStale(at: number, others: readonly PlannedNode[], { hosts, clock }: NodeWorkParts): Promise<void> {
-  const instead = 'take a newer one, or picl-idp ring replace --new-volume, which needs none';
   if (clock.now() - at > AWAY_DAYS_MAX * DAY_MS)
     throw new ClusterRefused(
-      `the backup is not of a member of the last ${AWAY_DAYS_MAX} days, and may have rows whose deletion the ring has forgotten: ${instead}`,
+      `the backup is not of a member of the last ${AWAY_DAYS_MAX} days, and may have rows whose deletion the ring has forgotten: ${INSTEAD}`,
     );
   const volumes = await Promise.all(others.map((other) => hosts.ask(other, 'restore-look')));
   if (volumes.some(({ ringRestoredAt }) => ringRestoredAt > at))
     throw new ClusterRefused(
-      `the whole ring was restored after this backup, which has the sessions that ended then: ${instead}`,
+      `the whole ring was restored after this backup, which has the sessions that ended then: ${INSTEAD}`,
     );
+}
+
+/** A node that was removed and added again is another one to Cassandra, with other rows. @param hostId of the backup. */
+async function refuseFormer(hostId: string, others: readonly PlannedNode[], parts: NodeWorkParts): Promise<void> {
+  const { node, hosts } = parts;
+  const views = await Promise.all(others.map((other) => hosts.ask(other, 'status')));
+  if (views.some(({ hostIds }) => hostIds !== undefined && hostIds[node.address] !== hostId))
+    throw new ClusterRefused(`the backup is of a node that has left the ring since: ${INSTEAD}`);
 }

@@ -11,6 +11,7 @@ import { configurationCommand } from '../../../app/cassandra-node/configuration/
 import { forgetJoinMode, writeJoinMode } from '../../../app/cassandra-node/configuration/joining.ts';
 import type { NodeSecret } from '../../../app/cassandra-node/configuration/node-secret.ts';
 import { configurationDrift } from '../../../app/cassandra-node/configuration/own-configuration.ts';
+import { endSeclusion } from '../../../app/cassandra-node/configuration/seclusion.ts';
 import { RING_NODE } from '../settings.ts';
 import { nodeSecret } from './node.ts';
 
@@ -103,6 +104,20 @@ test('a node without rows is told to stream them, and waits for no restart once 
   await run(['render']);
   expect(await readFile(join(folder, 'conf/java-arguments'), 'utf8')).not.toContain('replace_address');
   expect(await readFile(join(folder, 'conf/cassandra.yaml'), 'utf8')).toContain('auto_bootstrap: false');
+});
+
+test('a restored node trusts no other at each start, whoever corrects it, until it is told to meet them', async () => {
+  const trusted = async () => (await readFile(join(folder, 'conf/internode-authorities.pem'), 'utf8')).trim();
+  await writeJoinMode(join(folder, 'data'), 'restore-node');
+  for (let start = 0; start < 2; start += 1) {
+    await run(['render']);
+    await run(['correct']);
+    expect(await trusted()).toBe(secret.internode.certificatePem.trim());
+    const reloaded: string[] = [];
+    await endSeclusion(join(folder, 'conf'), async () => void reloaded.push(await trusted()));
+    expect(reloaded).toEqual([secret.nodesAuthorityPem.trim()]);
+    expect(await run(['show'])).toBe(0);
+  }
 });
 
 test('what was changed by hand is shown, and corrected', async () => {

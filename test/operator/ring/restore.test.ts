@@ -153,6 +153,20 @@ test.each([
   expect(did).toEqual(WHOLE);
 });
 
+test('a backup from before a node was removed and added again never meets the ring', async () => {
+  const { parts, volumes } = simulateVolumes();
+  Object.assign(volumes[1] ?? {}, { backup: 'sunday', stage: 'restore-node' });
+  const node = PLAN.nodes[1] as PlannedNode;
+  const { ask } = parts.hosts;
+  const hosts = hostsThatAnswer({
+    status: async (asked) => ({ ...(await ask(asked, 'status')), hostIds: { [node.address]: 'its successor' } }),
+    overview: (asked) => (asked === node ? Promise.reject(new Error('it is aside')) : ask(asked, 'overview')),
+    'restore-look': (asked) => ask(asked, 'restore-look'),
+  });
+  const restoring = restoreNode({ id: 'sunday', at: 0 }, { ...parts, hosts, node } as unknown as NodeWorkParts);
+  await expect(restoring).rejects.toThrow('the backup is of a node that has left the ring since');
+});
+
 test.each([
   ['was empty', 0],
   ['had been down for ten days', 10 * DAY_MS],

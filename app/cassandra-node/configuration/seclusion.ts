@@ -1,0 +1,40 @@
+/**
+ * A restored node trusts no other until it has told itself to stay aside. Cassandra begins to gossip a moment before that, and whoever hears of it
+ * in that moment takes it for alive from then on, and asks it for rows that it has forgotten.
+ */
+
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { readIfThere, writeConfiguration } from './files.ts';
+import { certificatesOf } from './node-secret.ts';
+import type { RenderedFile } from './render.ts';
+import { PEM_FILES } from './settings.ts';
+
+/** Has the authorities of ring nodes for as long as the node is secluded. */
+const WITHHELD_FILE = `${PEM_FILES.internodeAuthorities}.withheld`;
+
+/** The files of a node, changed so that it trusts its own certificate alone: Cassandra does not start with an empty list. */
+export function secluded(files: readonly RenderedFile[]): readonly RenderedFile[] {
+  const [own] = certificatesOf(files.find(({ name }) => name === PEM_FILES.internode)?.text ?? '');
+  return files.flatMap((file) =>
+    file.name === PEM_FILES.internodeAuthorities
+      ? [
+          { ...file, name: WITHHELD_FILE },
+          { ...file, text: String(own) },
+        ]
+      : [file],
+  );
+}
+
+export async function isSecluded(folder: string): Promise<boolean> {
+  return (await readIfThere(join(folder, WITHHELD_FILE))) !== undefined;
+}
+
+/** Has the node trust the others again; does nothing when it does. @param reload has a running Cassandra read its certificates. */
+export async function endSeclusion(folder: string, reload: () => Promise<void>): Promise<void> {
+  const text = await readIfThere(join(folder, WITHHELD_FILE));
+  if (text === undefined) return;
+  await writeConfiguration(folder, [{ name: PEM_FILES.internodeAuthorities, text }]);
+  await reload();
+  await rm(join(folder, WITHHELD_FILE), { force: true });
+}
