@@ -31,14 +31,7 @@ const program = new Command('npm run rehearse --')
 program
   .command('status')
   .description('Shows what runs, and what is not well.')
-  .addOption(jsonOption())
-  .action(({ json }: { json: boolean }) =>
-    finish(
-      tell({ command: 'status' }).then((status) => {
-        console.log(json ? JSON.stringify(status) : pictureOf(status as Status).join('\n'));
-      }),
-    ),
-  );
+  .action(() => finish(tell({ command: 'status' }, (status) => pictureOf(status as Status).join('\n'))));
 program
   .command('exec')
   .description('Runs a command in a machine, or where operators and clients are; a shell without one.')
@@ -92,16 +85,16 @@ program
 program
   .command('flows')
   .description('Tries who can connect to whom, and compares it with docs/flow-matrix.md.')
-  .action(() => finish(tell({ command: 'flows' }).then((found) => console.log(JSON.stringify(found, null, 1)))));
+  .action(() => finish(tell({ command: 'flows' }, (found) => JSON.stringify(found, null, 1))));
 program
   .command('sign-up')
   .description('Has somebody sign up and sync, as a client outside that is nearest to a region.')
   .argument('<region>', 'for example us-west-2')
   .action((region: string) =>
     finish(
-      tell({ command: 'sign-up', region }).then((made) => {
+      tell({ command: 'sign-up', region }, (made) => {
         const { email, password } = made as Credentials;
-        console.log(`${email} with the password ${password} syncs`);
+        return `${email} with the password ${password} syncs`;
       }),
     ),
   );
@@ -110,7 +103,10 @@ program
   .description('Deploys the templates of the working tree over those that run: machines that changed roll.')
   .option('--assembly <folder>', 'these templates in their place, as `npm run synth` wrote them')
   .option('--region <region>', 'the stacks of this one alone')
-  .action((options: DeployOptions) => finish(deployOver(options, (line) => console.log(line))));
+  .action((options: DeployOptions) => finish(deployOver(options, say).then(print)));
+
+// What `exec` and `logs` print is not ours to shape.
+for (const command of program.commands) if (!['exec', 'logs'].includes(command.name())) command.addOption(jsonOption());
 
 addSystemFolders();
 await program.parseAsync();
@@ -122,8 +118,26 @@ async function finish(done: Promise<unknown>): Promise<void> {
   });
 }
 
-function tell(request: ConsoleRequest): Promise<unknown> {
-  return ask(request, (line) => console.log(line));
+/** Before the command or after it. */
+function isForPrograms(): boolean {
+  return [program, ...program.commands].some((command) => command.opts()['json'] === true);
+}
+
+/** Programs get the answer alone on standard output. */
+function say(line: string): void {
+  (isForPrograms() ? console.error : console.log)(line);
+}
+
+/** An answer as text. Without it people are told nothing more. */
+type ForPeople = (answer: unknown) => string;
+
+function print(answer: unknown, forPeople?: ForPeople): void {
+  if (isForPrograms()) console.log(JSON.stringify(answer ?? {}));
+  else if (forPeople !== undefined) console.log(forPeople(answer));
+}
+
+async function tell(request: ConsoleRequest, forPeople?: ForPeople): Promise<void> {
+  print(await ask(request, say), forPeople);
 }
 
 function wholeMilliseconds(text: string): number {

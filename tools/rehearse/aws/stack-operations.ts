@@ -1,12 +1,11 @@
 /** CloudFormation's answers about the stacks of a rehearsal, which moto's own CloudFormation did not make. */
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
+import { GONE } from '../stack-steps.ts';
 import { type AnswerValue, AwsRefusal } from './answer.ts';
 import { type AwsCall, text } from './call.ts';
 import type { DeployedStack, Deployment, StackEvent } from './deployment.ts';
 import type { Operations } from './front.ts';
-
-const GONE = 'DELETE_COMPLETE';
 
 interface StackParts {
   readonly registry: ResourceRegistry;
