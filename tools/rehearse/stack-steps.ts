@@ -52,10 +52,15 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
   };
   /** @returns what the model of AWS refuses */
   const bring = async (entry: Entry, stack: AssembledStack) => {
-    const faults = await deployment.deploy([stack]);
-    entry.outputs = deployment.outputsOf(stack);
-    await onChange();
-    return faults;
+    try {
+      const faults = await deployment.deploy([stack]);
+      entry.outputs = deployment.outputsOf(stack);
+      await onChange();
+      return faults;
+    } catch (error) {
+      // The stack would stay in progress for good.
+      return [{ stack: stack.name, id: stack.name, type: STACK, message: String(error), waits: false }];
+    }
   };
   const create = async (stack: AssembledStack) => {
     const faults = await deployment.deploy([stack]);
@@ -74,8 +79,7 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
     else tell(entry, 'UPDATE_ROLLBACK_FAILED', faultsText(faults));
   };
   const update = async (entry: Entry, stack: AssembledStack) => {
-    if (/_IN_PROGRESS$|(ROLLBACK|DELETE)_FAILED$/.test(entry.status))
-      throw new Error(`${entry.name} is in ${entry.status} and cannot be updated`);
+    if (isStuck(entry)) throw new Error(`${entry.name} is in ${entry.status} and cannot be updated`);
     entry.isCancelled = false;
     tell(entry, 'UPDATE_IN_PROGRESS');
     const faults = await bring(entry, stack);
@@ -89,6 +93,11 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
     throw new Error(`${entry.name} is in ${entry.status}:\n${why.join('\n')}`);
   };
   return { create, update, goBack, remove };
+}
+
+/** Whether a stack takes no update: what stands of it is not what any template says. */
+export function isStuck({ status }: Entry): boolean {
+  return /_IN_PROGRESS$|(ROLLBACK|DELETE)_FAILED$/.test(status);
 }
 
 function tell(entry: Entry, status: string, reason?: string): void {

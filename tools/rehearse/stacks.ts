@@ -5,7 +5,7 @@ import type { AssembledStack } from '../../operator/assembly.ts';
 import type { Deployment, Fault } from '../trial/deploy.ts';
 import { stacksInOrder } from '../trial/order.ts';
 import type { Deployment as Stacks } from './aws/deployment.ts';
-import { createStackSteps, type Entry, faultsText, GONE } from './stack-steps.ts';
+import { createStackSteps, type Entry, faultsText, GONE, isStuck } from './stack-steps.ts';
 
 export interface RehearsedStacks extends Stacks {
   readonly stacks: readonly Entry[];
@@ -34,7 +34,7 @@ export function createStacks(deployment: Deployment, onChange: () => Promise<voi
         entries.push(created.entry);
         faults.push(...created.faults);
         say(`made ${stack.name}`);
-      } else if (entry.status === 'CREATE_FAILED' || !isSame(entry.assembled, stack)) {
+      } else if (entry.status === 'CREATE_FAILED' || isStuck(entry) || !isSame(entry.assembled, stack)) {
         say(`changes ${stack.name}`);
         await steps.update(entry, stack);
         say(`changed ${stack.name}`);

@@ -70,6 +70,7 @@ export function createCommands({ rehearsal, environment, images, stacksIn, progr
         names.near(request.region);
         return signUp({ environment, operator }, say);
       case 'deploy':
+        if (!progress().isReady) throw new Error('the rehearsal still starts: deploy when it is ready');
         for (const [parameter, folder] of Object.entries(request.images)) images.set(parameter, folder);
         return stacks.deploy(
           stacksIn(request.assembly).filter(({ region }) => region === (request.region ?? region)),

@@ -1,7 +1,7 @@
 /** The volumes and snapshots of EC2 as sparse files. Those of volumes outlive machines and rehearsals. */
 
 import { existsSync, rmSync } from 'node:fs';
-import { mkdir, open, rm, truncate } from 'node:fs/promises';
+import { mkdir, open, rename, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { VOLUME_TAG } from '../../../lib/names.ts';
@@ -47,7 +47,11 @@ export function createVolumeFiles({ moto }: Pick<World, 'moto'>, folder: string)
     if (idOfFile.has(file) && idOfFile.get(file) !== volumeId) await rm(file, { force: true });
     idOfFile.set(file, volumeId);
     await mkdir(snapshots, { recursive: true });
-    if (SnapshotId !== '' && !existsSync(file)) await command('cp', join(snapshots, SnapshotId), file);
+    if (SnapshotId !== '' && !existsSync(file)) {
+      // Half of a copy must not pass for the volume.
+      await command('cp', join(snapshots, SnapshotId), `${file}.part`);
+      await rename(`${file}.part`, file);
+    }
     await (await open(file, 'a')).close();
     await truncate(file, Size * BYTES_A_GIB);
     return file;
