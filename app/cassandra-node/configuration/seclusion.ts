@@ -3,7 +3,8 @@
  * in that moment takes it for alive from then on, and asks it for rows that it has forgotten.
  */
 
-import { rm } from 'node:fs/promises';
+import { constants } from 'node:fs';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readIfThere, writeConfiguration } from './files.ts';
 import { certificatesOf } from './node-secret.ts';
@@ -32,8 +33,12 @@ export async function isSecluded(folder: string): Promise<boolean> {
 
 /** Has the node trust the others again; does nothing when it does. @param reload has a running Cassandra read its certificates. */
 export async function endSeclusion(folder: string, reload: () => Promise<void>): Promise<void> {
-  const text = await readIfThere(join(folder, WITHHELD_FILE));
-  if (text === undefined) return;
+  if (!(await isSecluded(folder))) return;
+  // Root runs this in a folder of Cassandra's, which is not to get the text of another file by a link.
+  const text = await readFile(join(folder, WITHHELD_FILE), {
+    encoding: 'utf8',
+    flag: constants.O_RDONLY | constants.O_NOFOLLOW,
+  });
   await writeConfiguration(folder, [{ name: PEM_FILES.internodeAuthorities, text }]);
   await reload();
   await rm(join(folder, WITHHELD_FILE), { force: true });

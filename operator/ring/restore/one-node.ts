@@ -25,13 +25,15 @@ export async function restoreNode(backup: Backup, parts: NodeWorkParts): Promise
   const others = plan.nodes.filter((one) => one !== node);
   await requireOthers(others, { ...parts, name });
   const repaired = `ring restore ${name} of ${backup.id}: is repaired`;
-  if (turn?.left !== repaired) {
+  const volume = await reachMachine(node, parts);
+  // One that joined a moment ago may still have its mode.
+  const isAside = isAt(volume, backup, 'restore-node') && (await faultsOf(hosts, [node])) !== undefined;
+  // Nobody knows for how long one has been aside since its repair.
+  if (turn?.left !== repaired || isAside) {
     await refuseHalfRestored(hosts, others);
     await refuseStale(backup.at, others, parts);
+    const hostId = await hostIdOf(node, others, parts);
     await turn?.begin(`ring restore ${name}`);
-    const volume = await reachMachine(node, parts);
-    // One that joined a moment ago still has its mode.
-    const isAside = isAt(volume, backup, 'restore-node') && (await faultsOf(hosts, [node])) !== undefined;
     if (!isAside) {
       if (!isAt(volume, backup, 'waits')) await giveVolume(node, backup, parts);
       // The volume of a node that is down is backed up each night all the same.
@@ -40,8 +42,10 @@ export async function restoreNode(backup: Backup, parts: NodeWorkParts): Promise
       await hosts.admit(node, 'restore-node');
     }
     await awaitStep(`${name} starts aside`, parts, async () => {
-      const { live, schemaVersions, hostId } = await statusAtStart(hosts, node);
-      await refuseFormer(hostId, others, parts);
+      const { live, schemaVersions, hostId: restored } = await statusAtStart(hosts, node);
+      // A node that was removed and added again is another one to Cassandra, with other rows.
+      if (restored !== hostId)
+        throw new ClusterRefused(`the backup is of a node that has left the ring since: ${INSTEAD}`);
       if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra starts';
       if (!others.every(({ address }) => live.includes(address))) return 'it does not see all others';
       return Object.keys(schemaVersions).length === 1 ? undefined : 'it has the schema of its backup';
@@ -73,10 +77,14 @@ async function refuseStale(at: number, others: readonly PlannedNode[], { hosts, 
     );
 }
 
-/** A node that was removed and added again is another one to Cassandra, with other rows. @param hostId of the backup. */
-async function refuseFormer(hostId: string, others: readonly PlannedNode[], parts: NodeWorkParts): Promise<void> {
-  const { node, hosts } = parts;
+/** As the others know it. @throws ClusterRefused when none says. */
+async function hostIdOf(node: PlannedNode, others: readonly PlannedNode[], { hosts }: NodeWorkParts): Promise<string> {
   const views = await Promise.all(others.map((other) => hosts.ask(other, 'status')));
-  if (views.some(({ hostIds }) => hostIds !== undefined && hostIds[node.address] !== hostId))
-    throw new ClusterRefused(`the backup is of a node that has left the ring since: ${INSTEAD}`);
+  const [hostId] = views.flatMap(({ hostIds }) => hostIds?.[node.address] ?? []);
+  if (hostId !== undefined) return hostId;
+  throw new ClusterRefused(
+    views.some(({ hostIds }) => hostIds !== undefined)
+      ? `${node.name} is no member of the ring: picl-idp ring add brings it in`
+      : 'the release of the other nodes cannot tell whose a backup is: picl-idp ring replace --new-volume needs none',
+  );
 }

@@ -153,6 +153,13 @@ test.each([
   expect(did).toEqual(WHOLE);
 });
 
+test('one node keeps its volume while the others cannot tell whose a backup is', async () => {
+  const { did, parts } = simulateVolumes();
+  const restoring = restoreNode({ id: 'sunday', at: 0 }, { ...parts, node: PLAN.nodes[1] } as unknown as NodeWorkParts);
+  await expect(restoring).rejects.toThrow('cannot tell whose a backup is');
+  expect(did).toEqual([]);
+});
+
 test('a backup from before a node was removed and added again never meets the ring', async () => {
   const { parts, volumes } = simulateVolumes();
   Object.assign(volumes[1] ?? {}, { backup: 'sunday', stage: 'restore-node' });
