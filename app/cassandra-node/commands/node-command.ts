@@ -1,6 +1,6 @@
 /** What a command of a ring node is: one question or deed, with JSON for its parameters and its answer. */
 
-import type * as z from 'zod';
+import * as z from 'zod';
 import type { RingNodeConfig } from '../config.ts';
 import type { ManagementClient } from '../management/client.ts';
 
@@ -33,6 +33,8 @@ export interface NodeCommand<Parameters, Answer> {
   /** @throws ManagementError, as long as Cassandra does not answer. */
   run(parts: NodeParts, parameters: Parameters): Promise<Answer>;
 }
+
+export const NO_PARAMETERS = z.strictObject({});
 
 /** Has the compiler infer the types of a command. */
 export function nodeCommand<Parameters, Answer>(

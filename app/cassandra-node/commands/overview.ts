@@ -10,8 +10,8 @@ import { readHintsNotKept } from '../health/others.ts';
 import { nodeStatus, readStatus } from '../health/status.ts';
 import { hintBytes, readUsage } from '../health/volume.ts';
 import { type ManagementClient, reads } from '../management/client.ts';
-import { readRepairFigures, repairFigures } from '../repair/records.ts';
-import { foldersOf, type NodeParts, nodeCommand } from './node-command.ts';
+import { readRecords, readRepairFigures, repairFigures } from '../repair/records.ts';
+import { foldersOf, NO_PARAMETERS, type NodeParts, nodeCommand } from './node-command.ts';
 
 /** Settings that are listed at most. */
 const SETTINGS_MAX = 20;
@@ -29,6 +29,8 @@ const nodeOverview = z
     storedHintBytes: z.number().nullable(),
     /** Writes that other nodes have missed for good since Cassandra started here, by their addresses. */
     hintsNotKept: counts.nullable(),
+    /** Those that others had counted for this node when its last repair by hand began. Older releases do not say. */
+    hintsMadeUp: counts.nullish(),
     volumeUsedPercent: z.number().nullable(),
     /** Whole days until the first of the node's certificates ends. */
     certificateDays: z.number().nullable(),
@@ -43,7 +45,7 @@ export type NodeOverview = z.infer<typeof nodeOverview>;
 
 export const overview = nodeCommand({
   description: 'Prints, as JSON, the status and what will soon need an operator; also while Cassandra does not answer.',
-  parameters: z.strictObject({}),
+  parameters: NO_PARAMETERS,
   answer: nodeOverview,
   run: readOverview,
 });
@@ -69,6 +71,7 @@ async function readOverview(parts: NodeParts): Promise<NodeOverview> {
     hintFiles,
     storedHintBytes,
     hintsNotKept,
+    hintsMadeUp,
     volumeUsedPercent,
     certificateDays,
     repairs,
@@ -79,6 +82,7 @@ async function readOverview(parts: NodeParts): Promise<NodeOverview> {
     known('hintFiles', () => readHintFiles(management)),
     known('storedHintBytes', async () => hintBytes(join(below('data'), 'hints'))),
     known('hintsNotKept', () => readHintsNotKept(management)),
+    known('hintsMadeUp', async () => (await readRecords(below('data')))?.hintsMadeUp ?? {}),
     known('volumeUsedPercent', async () => (await readUsage(below('data'))).usedPercent),
     known('certificateDays', async () => readCertificateDays(below('configuration'), Date.now())),
     known('repairs', async () => readRepairFigures(below('data'), Date.now())),
@@ -87,6 +91,7 @@ async function readOverview(parts: NodeParts): Promise<NodeOverview> {
   ]);
   return {
     ...{ status, startedAt, hintFiles, storedHintBytes, hintsNotKept, volumeUsedPercent, certificateDays },
+    hintsMadeUp,
     repairs,
     waitsForRestart: waiting,
     unknown,

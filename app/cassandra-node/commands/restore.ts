@@ -6,22 +6,20 @@ import { readOrigin } from '../../machine/origin.ts';
 import { readIfThere, writeConfiguration } from '../configuration/files.ts';
 import { forgetJoinMode, isRestore, readJoinMode } from '../configuration/joining.ts';
 import { awaitsRestore } from '../configuration/restored.ts';
-import { reloadCertificates } from '../configuration/running.ts';
+import { RELOAD_MS_MAX, reloadCertificates } from '../configuration/running.ts';
 import { endSeclusion } from '../configuration/seclusion.ts';
 import { isMounted, lastMemberAt } from '../configuration/volume.ts';
 import { reads } from '../management/client.ts';
-import { foldersOf, nodeCommand } from './node-command.ts';
+import { foldersOf, NO_PARAMETERS, nodeCommand } from './node-command.ts';
 
 const RESTORED_FILE = 'ring-restored';
-/** Cassandra tries certificates before it uses them. */
-const RELOAD_MS_MAX = 20_000;
 
 const started = reads('org.apache.cassandra.db:type=StorageService', { Initialized: z.boolean() });
 
 export const RESTORE_COMMANDS = {
   'restore-look': nodeCommand({
     description: 'Says which backup the volume was made of, and how far its restore is. Needs no Cassandra.',
-    parameters: z.strictObject({}),
+    parameters: NO_PARAMETERS,
     answer: z.object({
       /** Null for a volume that began empty. */
       backup: z.string().nullable(),
@@ -46,7 +44,7 @@ export const RESTORE_COMMANDS = {
   }),
   'restore-meet': nodeCommand({
     description: 'Has a restored node talk with the others, as soon as it tells them not to ask it.',
-    parameters: z.strictObject({}),
+    parameters: NO_PARAMETERS,
     answer: z.object({ state: z.enum(['starting', 'done']) }),
     questionMsMax: RELOAD_MS_MAX,
     run: async (node) => {
@@ -58,7 +56,7 @@ export const RESTORE_COMMANDS = {
   }),
   'restore-end': nodeCommand({
     description: 'Notes that the restore of the whole ring has ended.',
-    parameters: z.strictObject({}),
+    parameters: NO_PARAMETERS,
     answer: z.object({}),
     run: async (node) => {
       const { data } = foldersOf(node);

@@ -1,16 +1,14 @@
 /** What ring nodes do and say when asked: by `cassandra-node NAME` on their machines, and by operators from afar. */
 
-import * as z from 'zod';
+import type * as z from 'zod';
 import { readUsedCertificates, usedCertificates } from '../health/certificates.ts';
 import { nodeStatus, readStatus } from '../health/status.ts';
 import { createManagementClient } from '../management/client.ts';
 import { MEMBERSHIP_COMMANDS } from '../membership/commands.ts';
 import { REPAIR_COMMANDS } from '../repair/commands.ts';
-import { foldersOf, type NodeCommand, nodeCommand, type RunningNode } from './node-command.ts';
+import { foldersOf, NO_PARAMETERS, type NodeCommand, nodeCommand, type RunningNode } from './node-command.ts';
 import { overview } from './overview.ts';
 import { RESTORE_COMMANDS } from './restore.ts';
-
-const NO_PARAMETERS = z.strictObject({});
 
 /** By their names, which are never given another meaning: operators ask nodes of older and newer releases. */
 export const NODE_COMMANDS = {

@@ -18,13 +18,11 @@ import {
   wantedFiles,
 } from './own-configuration.ts';
 import type { RenderedFile } from './render.ts';
-import { reloadCertificates, runningDifferences, setRunning } from './running.ts';
+import { RELOAD_MS_MAX, reloadCertificates, runningDifferences, setRunning } from './running.ts';
 import { isSecluded, secluded } from './seclusion.ts';
 import { takeVolume } from './volume.ts';
 
 const HOUR_MS = 3_600_000;
-/** Cassandra tries new certificates before it uses them. */
-const RELOAD_MS_MAX = 20_000;
 /** Exit code when something differs, as of `diff`. */
 const EXIT_DIFFERENT = 1;
 

@@ -118,6 +118,9 @@ export async function setRunning(
   for (const { setting, value } of differences) await management.ask(writes(setting.bean, setting.attribute, value));
 }
 
+/** Cassandra tries new certificates before it uses them. */
+export const RELOAD_MS_MAX = 20_000;
+
 /** Makes Cassandra reload its certificates: new connections use the new ones. @throws ManagementError */
 export async function reloadCertificates(management: ManagementClient): Promise<void> {
   await management.ask(executes(MESSAGING, { operation: 'reloadSslCertificates', parameters: [] }, z.unknown()));

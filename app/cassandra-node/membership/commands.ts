@@ -1,7 +1,8 @@
 /** What ring nodes do when they or others come or go, and after an upgrade. Each is called until it is done: Cassandra answers only then. */
 
 import * as z from 'zod';
-import { nodeCommand } from '../commands/node-command.ts';
+import { NO_PARAMETERS, nodeCommand } from '../commands/node-command.ts';
+import { noteMember } from '../configuration/joining.ts';
 import { executes, ManagementError, reads } from '../management/client.ts';
 
 const SERVICE = 'org.apache.cassandra.db:type=StorageService';
@@ -27,17 +28,20 @@ export const MEMBERSHIP_COMMANDS = {
   }),
   join: nodeCommand({
     description: 'Has a node that stayed aside for its repair join the ring, and take clients.',
-    parameters: z.strictObject({}),
+    parameters: NO_PARAMETERS,
     answer,
     questionMsMax: CALL_MS_MAX,
-    run: ({ management }) => {
+    run: async ({ management, folders }) => {
       const call = (operation: string) => management.ask(executes(SERVICE, { operation, parameters: [] }, z.unknown()));
-      return endOf(call('joinRing()').then(() => call('startNativeTransport()')));
+      const end = await endOf(call('joinRing()').then(() => call('startNativeTransport()')));
+      // Or it would start aside again, with nobody to bring it in.
+      if (end === DONE && folders !== undefined) await noteMember(folders.data);
+      return end;
     },
   }),
   leave: nodeCommand({
     description: 'Has this node leave its ring for good: it gives its rows to others first.',
-    parameters: z.strictObject({}),
+    parameters: NO_PARAMETERS,
     answer,
     questionMsMax: CALL_MS_MAX,
     run: async ({ management }) => {

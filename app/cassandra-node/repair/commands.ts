@@ -1,15 +1,14 @@
 /** Repairs by hand: an operator's command begins them, and asks how they stand, so that it may end and go on. */
 
 import * as z from 'zod';
-import { nodeCommand } from '../commands/node-command.ts';
+import { NO_PARAMETERS, nodeCommand } from '../commands/node-command.ts';
 import { begins, javaStart, looksAt, REPAIRED } from './questions.ts';
 import { record } from './records.ts';
 
 /** Cassandra reads what it is to repair before it answers. */
 const BEGIN_MS_MAX = 20_000;
-const NO_PARAMETERS = z.strictObject({});
-/** Of Cassandra, in ms: a number means the same repair for as long as this is the same. */
-const startedAt = z.number();
+/** Of Cassandra, in ms: a number means the same repair for as long as this is the same. Older releases do not say. */
+const startedAt = z.number().optional();
 
 export const REPAIR_COMMANDS = {
   'repair-begin': nodeCommand({
@@ -45,6 +44,15 @@ export const REPAIR_COMMANDS = {
       const now = Date.now();
       const at = new Date(now).toISOString();
       if (folders !== undefined) await record(folders.data, { rows: at, decisions: at }, now);
+      return {};
+    },
+  }),
+  'repair-note-hints': nodeCommand({
+    description: 'Notes how many writes that others did not keep for this node a repair has made up for.',
+    parameters: z.strictObject({ hintsMadeUp: z.record(z.string().regex(/^[\w./-]{1,80}$/), z.number()) }),
+    answer: z.object({}),
+    run: async ({ folders }, changes) => {
+      if (folders !== undefined) await record(folders.data, changes, Date.now());
       return {};
     },
   }),

@@ -17,6 +17,8 @@ const schema = z.object({
   decisions: time.optional(),
   /** The newest scheduled round whose end was noted. */
   round: z.string().optional(),
+  /** Writes that others had not kept for this node when its last repair by hand began, by who counted them. */
+  hintsMadeUp: z.record(z.string(), z.number()).optional(),
 });
 export type RepairRecords = Readonly<z.infer<typeof schema>>;
 

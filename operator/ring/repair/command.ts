@@ -39,9 +39,9 @@ export async function repairAndPrint(
     // Without a majority of the nodes nobody gets a turn.
     const first = only ?? plan.nodes[0];
     if (first !== undefined) await awaitOthers(first, parts);
-    const onWaiting = (detail: string) =>
-      onProgress({ node: 'the ring', keyspace: undefined, state: 'waiting', detail });
-    await inTurn(target, { away: [], onWaiting, onWarning: onWaiting }, async () => {
+    const tell = (state: 'waiting' | 'warning') => (detail: string) =>
+      onProgress({ node: 'the ring', keyspace: undefined, state, detail });
+    await inTurn(target, { away: [], onWaiting: tell('waiting'), onWarning: tell('warning') }, async () => {
       await requireOneMajor(hosts, plan.nodes);
       await asOperator(target, (session) => repairRing({ ...parts, session, only, since: begun }));
     });
@@ -73,6 +73,8 @@ function progressText({ node, keyspace, state, detail }: RepairProgress): string
   switch (state) {
     case 'waiting':
       return `${what}: waits: ${detail}`;
+    case 'warning':
+      return `${what}: WARNING: ${detail}`;
     case 'begun':
       return `${what}: is repaired`;
     case 'already':

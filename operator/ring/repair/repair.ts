@@ -4,6 +4,8 @@ import { type Clock, ClusterRefused, gate } from '../../../app/operator/cluster/
 import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
 import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
+import { surveyRing } from '../survey.ts';
+import { countedFor } from './missed-writes.ts';
 import { type RepairAsked, repairedSince } from './repaired-since.ts';
 
 /** Claims first: they say who may sign in. */
@@ -23,7 +25,7 @@ export interface RepairProgress {
   /** Undefined for the node as a whole. */
   readonly keyspace: string | undefined;
   /** `already`: since the moment that was given. */
-  readonly state: 'waiting' | 'begun' | 'already' | 'done';
+  readonly state: 'waiting' | 'warning' | 'begun' | 'already' | 'done';
   readonly detail?: string;
 }
 
@@ -45,6 +47,9 @@ interface RepairParts {
 export async function repairRing(parts: RepairParts): Promise<void> {
   const { plan, hosts, only, onProgress } = parts;
   const nodes = only === undefined ? plan.nodes : [only];
+  // One that goes on after a stop has compared some rows long ago, and one without all replicas has not compared all.
+  const isWhole = parts.since === undefined && parts.withoutAway !== true;
+  const before = isWhole ? await surveyRing(hosts, plan.nodes) : [];
   for (const node of nodes) {
     await awaitOthers(node, parts);
     const { keyspaces } = await hosts.ask(node, 'status');
@@ -52,6 +57,10 @@ export async function repairRing(parts: RepairParts): Promise<void> {
       await repairKeyspace(node, keyspace, parts);
     if (parts.withoutAway !== true) await hosts.ask(node, 'repair-note');
     onProgress({ node: node.name, keyspace: undefined, state: 'done' });
+  }
+  for (const node of nodes) {
+    const hintsMadeUp = countedFor(node, before);
+    if (Object.keys(hintsMadeUp).length > 0) await hosts.ask(node, 'repair-note-hints', { hintsMadeUp });
   }
 }
 
@@ -95,7 +104,8 @@ async function repairKeyspace(node: PlannedNode, keyspace: string, parts: Repair
     await gate({ ...waits, onWaiting }, async () => {
       const look = await hosts.ask(node, 'repair-look', { number });
       const failure = (why: string) => new ClusterRefused(`${keyspace} of ${node.name} is not repaired: ${why}`);
-      if (look.startedAt !== startedAt) throw failure('Cassandra has started again meanwhile');
+      const isLost = startedAt === undefined ? look.state === 'unknown' : look.startedAt !== startedAt;
+      if (isLost) throw failure('Cassandra has started again meanwhile');
       if (look.state === 'failed') throw failure(look.said);
       // It is unknown until a thread has taken it up.
       return look.state === 'done' ? undefined : RUNS;

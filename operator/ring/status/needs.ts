@@ -1,6 +1,7 @@
 /** What a ring's nodes need of an operator, and by which command they get it. */
 
 import { REPAIR_DAYS_MAX } from '../../../app/cassandra-node/repair/records.ts';
+import { missedWritesOf } from '../repair/missed-writes.ts';
 import type { NodeReport } from '../survey.ts';
 
 export interface Need {
@@ -10,7 +11,7 @@ export interface Need {
 }
 
 /** From here on a volume is to be made larger: compactions need room, and growing takes a day. */
-const USED_PERCENT_MAX = 70;
+const GROW_AT_PERCENT = 70;
 /** Renewing takes minutes. It has to be somebody's turn, though, and holidays are short of people. */
 const CERTIFICATE_DAYS_MIN = 60;
 /** Backups are daily, and one may take some hours. */
@@ -53,7 +54,7 @@ function* ownNeeds({ machine, overview, fault }: ReportedNode, named: string, ne
       `waits for a restart, with ${waits} ${waits === 1 ? 'setting' : 'settings'}`,
       `npx picl-idp ring roll ${named}`,
     );
-  if ((volumeUsedPercent ?? 0) > USED_PERCENT_MAX) {
+  if ((volumeUsedPercent ?? 0) > GROW_AT_PERCENT) {
     yield need(`has used ${volumeUsedPercent} % of its volume`, article('A ring volume fills up'));
   }
   if ((certificateDays ?? CERTIFICATE_DAYS_MIN) < CERTIFICATE_DAYS_MIN) {
@@ -68,15 +69,13 @@ function article(title: string): string {
   return `docs/runbook.md, ${title}`;
 }
 
-/** Each node counts what it could not keep for this one. */
 function missedWrites(
-  { node }: ReportedNode,
+  report: ReportedNode,
   { all, named, need }: { readonly all: readonly ReportedNode[]; readonly named: string; readonly need: MakeNeed },
 ): readonly Need[] {
-  const missed = all.map(({ overview }) => overview?.hintsNotKept?.[node.address] ?? 0);
-  const most = Math.max(0, ...missed);
+  const most = missedWritesOf(report, all);
   if (most === 0) return [];
-  return [need(`has missed ${most} writes for good`, `npx picl-idp ring repair ${named} --node ${node.name}`)];
+  return [need(`has missed ${most} writes for good`, `npx picl-idp ring repair ${named} --node ${report.node.name}`)];
 }
 
 function backupNeeds({ backupAt }: ReportedNode, now: number, need: MakeNeed): readonly Need[] {

@@ -24,6 +24,18 @@ test('a ring that is well needs nothing', async () => {
   expect([...statusPage(PLAN, { reports, needs, now: NOW })].at(-1)).toBe('No node needs anything.');
 });
 
+test.each([
+  ['all that were counted', { 'ring-1/0': 7 }, []],
+  ['some of them', { 'ring-1/0': 5 }, ['has missed 2 writes for good']],
+  ['those that were counted before the other node restarted', { 'ring-1/-1': 9 }, ['has missed 7 writes for good']],
+])('a repair has made up for %s', async (_what, hintsMadeUp, left) => {
+  const changes = [{ hintsNotKept: { '10.0.0.2': 7 } }, { hintsMadeUp }];
+  const { needs } = await look((all) =>
+    all.map((one, index) => ({ ...one, overview: one.overview && { ...one.overview, ...changes[index] } })),
+  );
+  expect(needs.map(({ what }) => what)).toEqual(left);
+});
+
 test('each need has the command that ends it', async () => {
   const { needs } = await look(([first, second, third, fourth, fifth]) => {
     if (!first?.overview || !second?.overview || !third || !fourth?.machine || !fifth?.overview) throw new RangeError();

@@ -1,9 +1,17 @@
 /** Rows that a ring node missed for good come back to it: by Cassandra's schedule, and by an operator's command. */
 
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
+import { pino } from 'pino';
+import { HINT_WINDOW_MS } from '../../../app/cassandra-node/configuration/description.ts';
+import { createManagementClient } from '../../../app/cassandra-node/management/client.ts';
+import { createRepairKeeper } from '../../../app/cassandra-node/repair/keeper.ts';
+import { readRecords } from '../../../app/cassandra-node/repair/records.ts';
 import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
-import { forgetHints, keepHints, scheduleRepairs } from '../../../tools/prove/ring/management.ts';
+import { scheduleRepairs, setHintWindow } from '../../../tools/prove/ring/management.ts';
 import type { RingNode } from '../../../tools/prove/ring/plan.ts';
 import type { Ring } from '../../../tools/prove/ring/ring.ts';
 import { until } from '../../support/until.ts';
@@ -24,14 +32,14 @@ export function repairCases(theRing: () => Ring): void {
   /** Has the first node take a write that nobody keeps for the other one. */
   async function missed(hour: number): Promise<void> {
     const { one, other } = theNodes();
-    await forgetHints(one);
+    await setHintWindow(one, 1);
     await theRing().stop(other);
     await withSession(theRing(), one, (session) =>
       session.write('INSERT INTO picl.event_hours (region, hour) VALUES (?, ?)', [REGION, hour]),
     );
     await theRing().start(other);
     await theRing().together();
-    await keepHints(one);
+    await setHintWindow(one, HINT_WINDOW_MS);
   }
 
   /** What the other node has: it alone answers for its region. */
@@ -39,6 +47,38 @@ export function repairCases(theRing: () => Ring): void {
     withSession(theRing(), theNodes().other, async (session) =>
       (await session.read('SELECT hour FROM picl.event_hours WHERE region = ?', [REGION])).map(({ hour }) => hour),
     );
+
+  test(
+    'a ring node has what was decided repaired in its part of the day, and notes it',
+    async () => {
+      const { address, managementUrl: url } = theNodes().one;
+      const dataFolder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
+      const management = createManagementClient({ url, timeoutMs: REPAIRED_MS_MAX });
+      let hours = 0;
+      const now = () => hours * 3_600_000;
+      const keep = createRepairKeeper({ management, address, dataFolder, log: pino({ enabled: false }), now });
+      const isNoted = async () => {
+        hours += 1;
+        await keep();
+        return (await readRecords(dataFolder))?.decisions !== undefined;
+      };
+      try {
+        await until('the repair of decisions', isNoted, { msMax: REPAIRED_MS_MAX, everyMs: 250 });
+        const repairs = await withSession(theRing(), theNodes().one, (session) =>
+          session.read('SELECT keyspace_name, options_primary_range, status FROM system_views.repairs'),
+        );
+        expect(repairs).toContainEqual({
+          keyspace_name: 'picl_claims',
+          options_primary_range: true,
+          status: 'success',
+        });
+      } finally {
+        await management.close();
+        await rm(dataFolder, { recursive: true });
+      }
+    },
+    MS_MAX,
+  );
 
   describe('a ring node that missed a write for good', () => {
     test(
@@ -63,6 +103,8 @@ export function repairCases(theRing: () => Ring): void {
         expect(await found()).not.toContain(2);
         const { other } = theNodes();
         const repair = ['ring', 'repair', '--ring', theRing().file, '--node', other.name];
+        const status = async () => (await piclIdp(['ring', 'status', '--ring', theRing().file])).stdout;
+        expect(await status()).toMatch(/has missed \d+ writes/);
         const begun = new Date().toISOString();
         const { code, stdout } = await piclIdp(repair);
         expect({ code, last: stdout.trim().split('\n').at(-1) }).toMatchObject({
@@ -70,6 +112,7 @@ export function repairCases(theRing: () => Ring): void {
           last: expect.stringMatching(/: repaired$/),
         });
         expect(await found()).toContain(2);
+        expect(await status()).not.toMatch(/has missed/);
         const again = await piclIdp([...repair, '--begun', begun]);
         expect(again.stdout).toContain(`${other.name}: picl: was repaired already`);
         expect(again.stdout).not.toContain('is repaired');

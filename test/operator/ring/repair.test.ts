@@ -1,6 +1,7 @@
 /** A repair by hand goes from node to node, waits for those that are away, and goes on after a stop. */
 
 import { expect, test } from '@jest/globals';
+import type { NodeAnswer } from '../../../app/cassandra-node/commands/table.ts';
 import type { RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
 import { type RepairProgress, repairRing } from '../../../operator/ring/repair/repair.ts';
 import { hostsThatAnswer } from '../support/ring-hosts.ts';
@@ -20,15 +21,18 @@ type Row = Readonly<Record<string, unknown>>;
 interface RepairCase {
   readonly only?: string;
   readonly since?: number;
+  /** Of a release that does not say when Cassandra started. */
+  readonly isOlder?: boolean;
   /** How repairs stand, one look after the other; done from then on. */
-  readonly looks?: readonly { readonly state: string; readonly said?: string; readonly startedAt?: number }[];
+  readonly looks?: readonly Partial<NodeAnswer<'repair-look'>>[];
   /** What each node sees, one look after the other. */
   readonly live?: readonly (readonly string[])[];
   /** Rows of repairs that the ring remembers. */
   readonly repairs?: readonly Row[];
 }
 
-async function repairing({ only, since, looks = [], live = [], repairs = [] }: RepairCase) {
+async function repairing({ only, since, isOlder = false, looks = [], live = [], repairs = [] }: RepairCase) {
+  const startedAt = isOlder ? undefined : 1;
   const seen = [...live];
   const toCome = [...looks];
   const told: string[] = [];
@@ -42,9 +46,9 @@ async function repairing({ only, since, looks = [], live = [], repairs = [] }: R
     }),
     'repair-begin': async ({ name }, { keyspace, ranges }) => ({
       number: asked.push(`${name} ${keyspace} ${ranges}`),
-      startedAt: 1,
+      startedAt,
     }),
-    'repair-look': async () => ({ state: 'done', said: 'well', startedAt: 1, ...toCome.shift() }),
+    'repair-look': async () => ({ state: 'done', said: 'well', startedAt, ...toCome.shift() }),
     'repair-note': async ({ name }) => {
       noted.push(name);
       return {};
@@ -102,6 +106,11 @@ test.each([
 ] as const)('a repair that ends as %j ends the command, and is not noted', async (ends, message) =>
   expect(await repairing({ looks: [ends] })).toMatchObject({ error: message, noted: [] }),
 );
+
+test('nodes of an older release are repaired too, and a repair that they do not know is lost', async () => {
+  expect(await repairing({ isOlder: true })).toMatchObject({ error: undefined });
+  expect((await repairing({ isOlder: true, looks: [{ state: 'unknown' }] })).error).toContain('has started again');
+});
 
 test('a repair that Cassandra has not yet taken up is waited for', async () =>
   expect(await repairing({ only: 'ring-1', looks: [{ state: 'unknown' }, { state: 'running' }] })).toMatchObject({

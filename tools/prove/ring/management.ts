@@ -90,6 +90,11 @@ export async function keepHints(node: RingNode): Promise<void> {
   await askNode(node, [writes(STORAGE_PROXY, 'HintedHandoffEnabled', true)]);
 }
 
+/** For how long after another node has gone a node stores hints for it, in ms. It counts the writes that come later. */
+export async function setHintWindow(node: RingNode, ms: number): Promise<void> {
+  await askNode(node, [writes(STORAGE_PROXY, 'MaxHintWindow', ms)]);
+}
+
 /**
  * The node takes its disk for full, and tells the others within half a minute; `isFull` false: not any more. Nothing is measured without thresholds,
  * so that it keeps some: it would never say that there is room again.

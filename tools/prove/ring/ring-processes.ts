@@ -7,7 +7,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Admission, admitNode } from '../../../app/cassandra-node/configuration/admit.ts';
 import { type JoinMode, noteMember } from '../../../app/cassandra-node/configuration/joining.ts';
-import { reloadCertificates } from '../../../app/cassandra-node/configuration/running.ts';
+import { RELOAD_MS_MAX, reloadCertificates } from '../../../app/cassandra-node/configuration/running.ts';
 import { hasRows, StartRefused } from '../../../app/cassandra-node/configuration/volume.ts';
 import { createManagementClient } from '../../../app/cassandra-node/management/client.ts';
 import { copyBack, takeBackup } from './backups.ts';
@@ -59,7 +59,6 @@ type RingProcessesOptions = Omit<ConfigureOptions, 'folder'> & {
 const STOP_MS_MAX = 60_000;
 /** A node that streams its rows first, on a busy machine. */
 const MEMBER_MS_MAX = 1_800_000;
-const RELOAD_MS_MAX = 20_000;
 
 export function createRingProcesses({ network, runFolder, ...configuration }: RingProcessesOptions): RingProcesses {
   const running = new Map<string, { readonly child: ChildProcess; frozen: boolean }>();
