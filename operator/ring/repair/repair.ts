@@ -1,5 +1,6 @@
 /** Repairs a ring by hand: node after node, keyspace after keyspace, while clients go on. */
 
+import type { NodeParameters } from '../../../app/cassandra-node/commands/table.ts';
 import { type Clock, ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
 import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
@@ -17,6 +18,8 @@ const TOGETHER_MS_MAX = 900_000;
 /** A repair of a small ring ends in seconds, and one of a large ring is not to be asked for each second. */
 const FIRST_LOOK_MS = 250;
 const LOOK_MS_MAX = 15_000;
+/** One message that is dropped fails a whole repair, and Cassandra drops some of its own when gossip changes while it writes them. */
+const ATTEMPTS_MAX = 3;
 /** Was told when it began. */
 const RUNS = 'it runs';
 
@@ -43,7 +46,7 @@ interface RepairParts {
   readonly onProgress: (progress: RepairProgress) => void;
 }
 
-/** @throws ClusterRefused when a repair fails; GateClosed when a node is not well for a quarter of an hour. */
+/** @throws ClusterRefused when a repair fails three times, or its node restarts; GateClosed when a node is not well for a quarter of an hour. */
 export async function repairRing(parts: RepairParts): Promise<void> {
   const { plan, hosts, only, onProgress } = parts;
   const nodes = only === undefined ? plan.nodes : [only];
@@ -94,23 +97,38 @@ async function repairKeyspace(node: PlannedNode, keyspace: string, parts: Repair
     if ((await repairedSince(session, asked)) === 'done') return tell('already');
   }
   tell('begun');
-  const { number, startedAt } = await hosts.ask(node, 'repair-begin', {
-    keyspace,
-    what: 'rows',
-    ranges,
-    ...(withoutAway ? { withoutAway } : {}),
+  const request = { keyspace, what: 'rows', ranges, ...(withoutAway ? { withoutAway } : {}) } as const;
+  for (let attempt = 1; ; attempt += 1) {
+    const fault = await tryRepair(node, request, { hosts, waits: { ...waits, onWaiting } });
+    if (fault === undefined) return tell('done');
+    if (attempt === ATTEMPTS_MAX) throw notRepaired(node, keyspace, fault);
+    tell('waiting', `it is tried again: ${fault}`);
+  }
+}
+
+/** @returns why it failed. @throws ClusterRefused when Cassandra has restarted: as what, the command finds out when it is run again. */
+async function tryRepair(
+  node: PlannedNode,
+  request: NodeParameters<'repair-begin'>,
+  { hosts, waits }: { readonly hosts: RingHosts; readonly waits: Parameters<typeof gate>[0] },
+): Promise<string | undefined> {
+  const { number, startedAt } = await hosts.ask(node, 'repair-begin', request);
+  if (number === 0) return undefined;
+  let fault: string | undefined;
+  await gate(waits, async () => {
+    const look = await hosts.ask(node, 'repair-look', { number });
+    const isLost = startedAt === undefined ? look.state === 'unknown' : look.startedAt !== startedAt;
+    if (isLost) throw notRepaired(node, request.keyspace, 'Cassandra has started again meanwhile');
+    // Cassandra lists every range of tokens.
+    if (look.state === 'failed') fault = look.said.replace(/ for range \[.*\]\]/, '');
+    // It is unknown until a thread has taken it up.
+    return look.state === 'running' || look.state === 'unknown' ? RUNS : undefined;
   });
-  if (number > 0)
-    await gate({ ...waits, onWaiting }, async () => {
-      const look = await hosts.ask(node, 'repair-look', { number });
-      const failure = (why: string) => new ClusterRefused(`${keyspace} of ${node.name} is not repaired: ${why}`);
-      const isLost = startedAt === undefined ? look.state === 'unknown' : look.startedAt !== startedAt;
-      if (isLost) throw failure('Cassandra has started again meanwhile');
-      if (look.state === 'failed') throw failure(look.said);
-      // It is unknown until a thread has taken it up.
-      return look.state === 'done' ? undefined : RUNS;
-    });
-  tell('done');
+  return fault;
+}
+
+function notRepaired({ name }: PlannedNode, keyspace: string, why: string): ClusterRefused {
+  return new ClusterRefused(`${keyspace} of ${name} is not repaired: ${why}`);
 }
 
 /** A clock whose sleeps grow. */

@@ -104,8 +104,15 @@ test.each([
   // Another repair has its number by now.
   [{ state: 'done', startedAt: 2 }, 'picl_claims of ring-1 is not repaired: Cassandra has started again meanwhile'],
 ] as const)('a repair that ends as %j ends the command, and is not noted', async (ends, message) =>
-  expect(await repairing({ looks: [ends] })).toMatchObject({ error: message, noted: [] }),
+  expect(await repairing({ looks: [ends, ends, ends] })).toMatchObject({ error: message, noted: [] }),
 );
+
+test('a repair that fails once is tried again, and says why without its ranges', async () => {
+  const said = 'Repair session 1 for range [(-9,-3], (4,8]] failed with error TIMEOUT';
+  const { told, error, noted } = await repairing({ only: 'ring-1', looks: [{ state: 'failed', said }] });
+  expect({ error, noted }).toEqual({ error: undefined, noted: ['ring-1'] });
+  expect(told[1]).toBe('ring-1 picl_claims waiting it is tried again: Repair session 1 failed with error TIMEOUT');
+});
 
 test('nodes of an older release are repaired too, and a repair that they do not know is lost', async () => {
   expect(await repairing({ isOlder: true })).toMatchObject({ error: undefined });
