@@ -2,7 +2,9 @@
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import { catchUnavailable } from '../../../app/storage/cassandra/decision.ts';
+import { createJanitor } from '../../../app/storage/cassandra/janitor.ts';
 import { DEAD_SECONDS, ENDED_ACCOUNT_SECONDS, SESSION_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
+import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
 import type { Store } from '../../../app/storage/open.ts';
 import { operate } from '../environment/commands.ts';
 import { SESSION_IDLE_MS } from '../environment/environment.ts';
@@ -15,7 +17,7 @@ import { type Member, makeCohort, meetFates } from '../workload/cohort.ts';
 import { readFinalState } from '../workload/final-state.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder, type Recorder } from '../workload/recorder.ts';
-import { isSessionUsable, isTokenUsable } from '../workload/steps.ts';
+import { isSessionUsable, isTokenUsable, openToken, takeToken } from '../workload/steps.ts';
 import { machineClock, type Testbed } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
 import { answered, findingsOf } from './history-row.ts';
@@ -28,6 +30,7 @@ const AT_ONCE = 8;
 const LAG_MS_MAX = 30_000;
 /** People come, and janitors take a step. */
 const ROUND_MS = 5000;
+const STEP_ROWS = 100;
 
 /** How long so many seconds of a real ring last here, in ms. */
 const shortened = (seconds: number) => (seconds * YEAR_MS) / (365 * DAY_SECONDS);
@@ -41,6 +44,8 @@ interface World {
   readonly stores: readonly Store[];
   /** On the storage node. */
   readonly numbers: Map<Member, number | undefined>;
+  /** A key fetch token of each, which is used up while a node is away. */
+  readonly tokens: Map<Member, string>;
 }
 
 export const years: ProofRow = {
@@ -65,6 +70,7 @@ export const years: ProofRow = {
       ended: [],
       stores: regions.map(({ store }) => store),
       numbers: new Map(),
+      tokens: new Map(),
     };
     const graces = await shortenGrace(environment.operatorIn(environment.regions[0]), GRACE_SECONDS);
     const stops = regions.map((region) => startEverydayLife(region, world));
@@ -77,6 +83,7 @@ export const years: ProofRow = {
         await machineClock.pause(Math.max(0, begunAt + year * YEAR_MS - Date.now()));
         returned += await countUsable(world.ended, testbed);
       }
+      for (const { client } of regions.slice(0, 1)) await walkOnce(client, context);
       const findings = [
         none('ended sessions that lived at the end of any year', returned),
         ...(await lookBack(world, context)),
@@ -98,7 +105,7 @@ export const years: ProofRow = {
 
 async function liveYear(
   year: number,
-  { testbed, recorder, cohorts, ended, stores, numbers }: World,
+  { testbed, recorder, cohorts, ended, stores, numbers, tokens }: World,
   context: ProofContext,
 ): Promise<void> {
   const { ring } = context.environment;
@@ -108,9 +115,16 @@ async function liveYear(
     const own = stores.find((store) => store === member.person.region.store);
     if (own !== undefined) numbers.set(member, await giveBelongings(member, own));
   });
+  // Last of all: the month that they live is some seconds here.
+  await eachOf(members, { atOnce: AT_ONCE }, async (member) => {
+    tokens.set(member, await openToken(member.person, member.account, 'keyFetchToken'));
+  });
   const sleeper = testbed.random.pick(ring.nodes);
   const awake = ring.nodes.filter((node) => node !== sleeper);
   await Promise.all([standAside(sleeper), ...awake.map(forgetHints)]);
+  await eachOf(members, { atOnce: AT_ONCE }, async (member) => {
+    await takeToken(member.person, 'keyFetchToken', tokens.get(member) ?? '');
+  });
   ended.push(...(await meetFates(members)));
   await machineClock.pause(1000 * GRACE_SECONDS);
   for (const keyspace of ['picl', 'picl_claims']) await Promise.all(awake.map((node) => compact(node, keyspace)));
@@ -129,6 +143,26 @@ async function liveYear(
   if (year % 3 === 0) for (const command of ['keys renew --passwords', 'cluster init']) await operate(context, command);
 }
 
+function janitorsStep() {
+  // By this clock an ended account is old enough after its shortened days.
+  const now = Date.now() + 1000 * ENDED_ACCOUNT_SECONDS - shortened(ENDED_ACCOUNT_SECONDS);
+  return { now, rowsMax: STEP_ROWS, sessionIdleMs: SESSION_IDLE_MS, deadRowsRetentionMs: 0, eventsRetentionMs: 0 };
+}
+
+/**
+ * One walk of a janitor while all nodes answer. A real one takes days at most. Those of these years met a node that was away half of the time, and
+ * take years on a ring that other rows have filled.
+ */
+async function walkOnce(client: RingClient, { environment }: ProofContext): Promise<void> {
+  const [row] = await environment
+    .operatorIn(environment.regions[0])
+    .execute('SELECT count(*) FROM picl_claims.accounts');
+  const step = createJanitor(client);
+  // It begins anywhere, and one step ends at the last row.
+  for (let left = Number(row?.['count']) + 2 * STEP_ROWS; left > 0; left -= STEP_ROWS)
+    await withRetries(() => step(janitorsStep()));
+}
+
 /** Those of a region who come often do so, and its janitor goes round. @returns what ends it. */
 function startEverydayLife({ name, store }: { name: string; store: Store }, { cohorts }: World): () => Promise<void> {
   let goesOn = true;
@@ -137,17 +171,7 @@ function startEverydayLife({ name, store }: { name: string; store: Store }, { co
       for (const { fate, person, session } of cohorts.flatMap(({ members }) => members))
         if (fate === 'comes often' && person.region.name === name)
           await catchUnavailable(store.touchSession(session, { lastAccessAt: Date.now(), userAgent: null }));
-      // By this clock an ended account is old enough after its shortened days.
-      const now = Date.now() + 1000 * ENDED_ACCOUNT_SECONDS - shortened(ENDED_ACCOUNT_SECONDS);
-      await catchUnavailable(
-        store.prune({
-          now,
-          rowsMax: 100,
-          sessionIdleMs: SESSION_IDLE_MS,
-          deadRowsRetentionMs: 0,
-          eventsRetentionMs: 0,
-        }),
-      );
+      await catchUnavailable(store.prune(janitorsStep()));
       await machineClock.pause(ROUND_MS);
     }
   };
@@ -218,17 +242,17 @@ async function lookBack(
   ];
 }
 
-async function lookAtBelongings({ stores, numbers, ended }: World): Promise<readonly Finding[]> {
+async function lookAtBelongings({ stores, numbers, tokens, ended }: World): Promise<readonly Finding[]> {
   const wrong = { numbers: numbers.size - new Set(numbers.values()).size, devices: 0, tokens: 0 };
   for (const store of stores)
     await eachOf(numbers, { atOnce: AT_ONCE }, async ([member, given]) => {
-      const { fate, person, account, token } = member;
+      const { fate, person, account } = member;
       const { number, devices } = await belongingsOf(account, store);
       if (number !== given) wrong.numbers += 1;
       if (fate === 'comes often' ? devices !== 1 : fate === 'signs out' && ended.includes(member) && devices > 0)
         wrong.devices += 1;
       const looker = { ...person, region: { ...person.region, store } };
-      if (await withRetries(() => isTokenUsable(looker, 'keyFetchToken', token))) wrong.tokens += 1;
+      if (await withRetries(() => isTokenUsable(looker, 'keyFetchToken', tokens.get(member) ?? ''))) wrong.tokens += 1;
     });
   return [
     none(`of ${numbers.size} places on a storage node, lost or given twice`, wrong.numbers),

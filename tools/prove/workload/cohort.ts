@@ -2,17 +2,7 @@
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import type { Recorder } from './recorder.ts';
-import {
-  createAccount,
-  deleteAccount,
-  endSession,
-  openSession,
-  openToken,
-  type Person,
-  setPassword,
-  takeToken,
-  verify,
-} from './steps.ts';
+import { createAccount, deleteAccount, endSession, openSession, type Person, setPassword, verify } from './steps.ts';
 import type { Testbed } from './testbed.ts';
 
 const FATES = ['leaves', 'changes password', 'signs out', 'comes often', 'never comes again'] as const;
@@ -24,8 +14,6 @@ export interface Member {
   readonly account: Parameters<typeof openSession>[1];
   /** Its stored id. */
   readonly session: string;
-  /** Of a key fetch token, which everybody uses. */
-  readonly token: string;
 }
 
 /** Those whose account and session were acknowledged. */
@@ -48,8 +36,7 @@ export async function makeCohort(
     await verify(person, account);
     const session = await openSession(person, account);
     const birth = recorder.operations.findLast((one) => 'storedId' in one && one.storedId === session);
-    if (birth?.outcome === 'ok')
-      members.push({ fate, person, account, session, token: await openToken(person, account, 'keyFetchToken') });
+    if (birth?.outcome === 'ok') members.push({ fate, person, account, session });
   });
   return members;
 }
@@ -58,7 +45,6 @@ export async function makeCohort(
 export async function meetFates(members: readonly Member[]): Promise<readonly Member[]> {
   const ended: Member[] = [];
   await eachOf(members, { atOnce: AT_ONCE }, async (member) => {
-    await takeToken(member.person, 'keyFetchToken', member.token);
     if ((await meetFate(member)) === 'ok') ended.push(member);
   });
   return ended;
