@@ -218,6 +218,9 @@ describeRing('a ring node', () => {
         awayMs: {},
         joining: [],
         members: addresses,
+        hostIds: Object.fromEntries(
+          addresses.map((one) => [one, one === node.address ? status.hostId : expect.any(String)]),
+        ),
         keyspaces: expect.arrayContaining(['picl', 'picl_claims', 'system_auth']),
         schemaVersions: expect.any(Object),
         nativeTransport: true,
