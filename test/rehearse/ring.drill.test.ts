@@ -31,6 +31,12 @@ const accounts = () => piclIdp(`ring cql $E --execute 'SELECT uid, state, genera
 const signUp = () =>
   until('a sign-up', async () => (await rehearsal.console('sign-up', 'us-east-1')).code === 0, SLOWLY);
 
+/** @returns its name. */
+async function backUp(): Promise<string> {
+  expect(await rehearsal.console('backup')).toMatchObject({ code: 0, stderr: '' });
+  return JSON.parse(await piclIdp('ring restore $E --json')).backups.at(-1).name;
+}
+
 describe('an operator', () => {
   test(
     'gives a node a new volume and all its rows, and doctor finds nothing at fault',
@@ -42,14 +48,25 @@ describe('an operator', () => {
   );
 
   test(
+    'puts one node back to its snapshot',
+    async () => {
+      const backup = await backUp();
+      await signUp();
+      const restored = await piclIdp(`ring restore $E --node ring-2 --backup ${backup} --yes`);
+      expect(restored).toMatch(/ring-2 has its rows again$/);
+      expect(await piclIdp(`doctor $E --assembly ${rehearsal.assembly}`)).toMatch(/ring nodes: 6 give signs of life/);
+    },
+    MS_MAX,
+  );
+
+  test(
     'puts the whole ring back to its snapshots, and people go on',
     async () => {
       await signUp();
       const before = await accounts();
-      expect(await rehearsal.console('backup')).toMatchObject({ code: 0, stderr: '' });
+      const backup = await backUp();
       await piclIdp(`ring cql $E --execute 'TRUNCATE picl_claims.accounts'`);
-      const { backups } = JSON.parse(await piclIdp('ring restore $E --json'));
-      await piclIdp(`ring restore $E --all --backup ${backups.at(-1).name} --yes`);
+      await piclIdp(`ring restore $E --all --backup ${backup} --yes`);
       expect(await accounts()).toBe(before);
       await signUp();
     },
