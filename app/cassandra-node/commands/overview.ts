@@ -10,6 +10,7 @@ import { readHintsNotKept } from '../health/others.ts';
 import { nodeStatus, readStatus } from '../health/status.ts';
 import { hintBytes, readUsage } from '../health/volume.ts';
 import { type ManagementClient, reads } from '../management/client.ts';
+import { javaStart } from '../repair/questions.ts';
 import { readRecords, readRepairFigures, repairFigures } from '../repair/records.ts';
 import { foldersOf, NO_PARAMETERS, type NodeParts, nodeCommand } from './node-command.ts';
 
@@ -50,7 +51,6 @@ export const overview = nodeCommand({
   run: readOverview,
 });
 
-const java = reads('java.lang:type=Runtime', { StartTime: z.number() });
 const hints = reads('org.apache.cassandra.hints:type=HintsService', {
   PendingHints: z.array(z.object({ host_id: z.string(), total_files: z.coerce.number() })),
 });
@@ -78,7 +78,7 @@ async function readOverview(parts: NodeParts): Promise<NodeOverview> {
     waiting,
   ] = await Promise.all([
     known('status', () => readStatus(management, name)),
-    known('startedAt', async () => (await management.ask(java))[0].StartTime),
+    known('startedAt', async () => (await management.ask(javaStart))[0].StartTime),
     known('hintFiles', () => readHintFiles(management)),
     known('storedHintBytes', async () => hintBytes(join(below('data'), 'hints'))),
     known('hintsNotKept', () => readHintsNotKept(management)),
