@@ -49,12 +49,16 @@ export const signOutNever: ProofRow = {
     const services = await environment.services();
     const hoppers = scaled(HOPPERS, scale, { atLeast: 8 });
     const seen: Seen = { wrong: [], hops: new Map(), revoked: [], unavailable: 0 };
+    const hopOf = (number: number, into: Seen) => {
+      const [from = '', to = ''] = number % 2 === 0 ? environment.regions : environment.regions.toReversed();
+      return hop({ services, from, to, email: `${runName}-${number}@example.org`, seen: into });
+    };
+    // Java and Node run code several times slower at its first use, and all at once here: of these two, only wrong answers count.
+    for (const number of [hoppers, hoppers + 1]) await hopOf(number, { ...seen, hops: new Map(), revoked: [] });
     const sampling = sampleLag(context);
     let hopped = 0;
-    await eachOf(Array(hoppers).keys(), { atOnce: HOPPERS_AT_ONCE }, async (number) => {
-      const email = `${runName}-${number}@example.org`;
-      const [from, to] = number % 2 === 0 ? environment.regions : [...environment.regions].reverse();
-      await hop({ services, from: from ?? '', to: to ?? '', email, seen });
+    await eachOf(Array(hoppers).keys(), { atOnce: scaled(HOPPERS_AT_ONCE, scale, { atLeast: 1 }) }, async (number) => {
+      await hopOf(number, seen);
       hopped += 1;
       progress(`${hopped} of ${hoppers} clients hopped`);
     });
