@@ -208,7 +208,8 @@ async function hasTable(session: RingSession, { nodes, away = [], clock }: TurnP
   if (found.length > 0) return true;
   try {
     await awaitAgreement(session, { nodes, away, ...clock, waitMsMax: AGREEMENT_MS_MAX });
-    await session.change(TABLE);
+    // Its maker's rights to it are written in all regions, which a node that has just died or come back may hold up.
+    await untilAnswered(() => session.change(TABLE), clock);
     await awaitAgreement(session, { nodes, away, ...clock });
     return true;
   } catch (error) {

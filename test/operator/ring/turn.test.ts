@@ -127,6 +127,18 @@ test('the first ever makes the table, unless nodes disagree about the schema', a
   expect(mixed.made).toEqual([]);
 });
 
+test('a table whose making timed out is asked for again', async () => {
+  const { parts, session, made } = simulateTurns({ hasTable: false });
+  const change = async (cql: string) => {
+    await session.change(cql);
+    if (made.length === 1) throw new StoreUnavailable('timeout at EACH_QUORUM', { outcomeUnknown: true });
+  };
+  const turn = await takeTurn(parts('one', { open: async () => ({ ...session, change }) }));
+  expect(turn).toBeDefined();
+  expect(made).toHaveLength(2);
+  await turn?.end(true);
+});
+
 test('a dead node, which keeps the schema that it had, holds up no first turn', async () => {
   const ring = simulateTurns({ hasTable: false, agrees: false });
   const before = ring.now();
