@@ -115,6 +115,8 @@ export async function openRing(runFolder: string): Promise<Ring> {
     raise: (node) => act(node, 'start'),
     start: async (node) => {
       await act(node, 'start');
+      const { state } = (await supervisor.status())?.nodes.find(({ name }) => name === node.name) ?? {};
+      if (state === 'stopped') throw new Error(`${node.name} does not start: without rows, it waits to be admitted`);
       await waitUntilServing(node, { msMax: SERVING_MS_MAX });
     },
     together: (those = nodes) => waitUntilTogether(those, { msMax: TOGETHER_MS_MAX }),
