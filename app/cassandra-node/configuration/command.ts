@@ -19,7 +19,7 @@ import {
 } from './own-configuration.ts';
 import type { RenderedFile } from './render.ts';
 import { RELOAD_MS_MAX, reloadCertificates, runningDifferences, setRunning } from './running.ts';
-import { isSecluded, secluded } from './seclusion.ts';
+import { isSecluded, secludedIfRestored } from './seclusion.ts';
 import { takeVolume } from './volume.ts';
 
 const HOUR_MS = 3_600_000;
@@ -88,7 +88,7 @@ async function render({ environment, log, now }: CommandParts, options: RenderOp
   const unbegun = removeUnbegunSegments(config.RING_NODE_DATA_FOLDER);
   if (unbegun.length > 0) log.warn({ files: unbegun }, 'the disk was full: empty files of the commit log are removed');
   const startedWith = { name: STARTED_WITH_FILE, text: startedWithText(files, { now: now(), joins }) };
-  const written = joins === 'restore-node' ? secluded(files) : files;
+  const written = secludedIfRestored(files, joins);
   await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, [...written, startedWith]);
   log.info({ files: files.map(({ name }) => name) }, 'configuration written');
 }
@@ -104,7 +104,7 @@ async function inspect(parts: CommandParts): Promise<Inspection> {
   const folder = config.RING_NODE_CONFIGURATION_FOLDER;
   const startedWith = await readStartedWith(folder);
   const files = await wantedFiles(config, { now: parts.now(), joins: startedWith?.joins });
-  const wanted = startedWith?.joins === 'restore-node' && (await isSecluded(folder)) ? secluded(files) : files;
+  const wanted = (await isSecluded(folder)) ? secludedIfRestored(files, startedWith?.joins) : files;
   const onDisk = await filesOnDisk(
     folder,
     wanted.map(({ name }) => name),

@@ -7,6 +7,7 @@ import { constants } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readIfThere, writeConfiguration } from './files.ts';
+import type { JoinMode } from './joining.ts';
 import { certificatesOf } from './node-secret.ts';
 import type { RenderedFile } from './render.ts';
 import { PEM_FILES } from './settings.ts';
@@ -14,8 +15,12 @@ import { PEM_FILES } from './settings.ts';
 /** Has the authorities of ring nodes for as long as the node is secluded. */
 const WITHHELD_FILE = `${PEM_FILES.internodeAuthorities}.withheld`;
 
-/** The files of a node, changed so that it trusts its own certificate alone: Cassandra does not start with an empty list. */
-export function secluded(files: readonly RenderedFile[]): readonly RenderedFile[] {
+/** The files with which a node starts. A restored one trusts its own certificate alone: Cassandra does not start with an empty list. */
+export function secludedIfRestored(
+  files: readonly RenderedFile[],
+  joins: JoinMode | undefined,
+): readonly RenderedFile[] {
+  if (joins !== 'restore-node') return files;
   const [own] = certificatesOf(files.find(({ name }) => name === PEM_FILES.internode)?.text ?? '');
   return files.flatMap((file) =>
     file.name === PEM_FILES.internodeAuthorities

@@ -11,7 +11,7 @@ import { writeConfiguration } from '../../../app/cassandra-node/configuration/fi
 import { readJoinMode } from '../../../app/cassandra-node/configuration/joining.ts';
 import { nodeSecretSchema } from '../../../app/cassandra-node/configuration/node-secret.ts';
 import { JAVA_ARGUMENTS_FILE, renderNode } from '../../../app/cassandra-node/configuration/render.ts';
-import { secluded } from '../../../app/cassandra-node/configuration/seclusion.ts';
+import { secludedIfRestored } from '../../../app/cassandra-node/configuration/seclusion.ts';
 import { takeVolume, type VolumeConfig } from '../../../app/cassandra-node/configuration/volume.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import { secretFile } from '../../../operator/keys/file-store.ts';
@@ -77,6 +77,6 @@ export async function configureNode(
   const secret = await readJsonSecret(`file:${secretFile(secretsFolder, `ring-node/${name}`)}`, nodeSecretSchema);
   await mkdir(configurationFolder, { recursive: true });
   const files = renderNode(described, secret, { now: Date.now() });
-  await writeConfiguration(configurationFolder, joins === 'restore-node' ? secluded(files) : files);
+  await writeConfiguration(configurationFolder, secludedIfRestored(files, joins));
   return join(configurationFolder, JAVA_ARGUMENTS_FILE);
 }
