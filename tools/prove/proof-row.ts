@@ -37,7 +37,7 @@ export interface ProofRow {
   readonly name: string;
   /** What value / limit may be at most. */
   readonly bar: number;
-  /** Takes many minutes at any scale, so that tests leave it to `npm run prove`. @default false */
+  /** Takes minutes at any scale, so that tests leave it to `npm run prove`. @default false */
   readonly isLong?: boolean;
   run(context: ProofContext): Promise<ProofResult>;
 }

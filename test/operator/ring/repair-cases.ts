@@ -1,16 +1,10 @@
 /** Rows that a ring node missed for good come back to it: by Cassandra's schedule, and by an operator's command. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { pino } from 'pino';
 import { HINT_WINDOW_MS } from '../../../app/cassandra-node/configuration/description.ts';
-import { createManagementClient } from '../../../app/cassandra-node/management/client.ts';
-import { createRepairKeeper } from '../../../app/cassandra-node/repair/keeper.ts';
-import { readRecords } from '../../../app/cassandra-node/repair/records.ts';
 import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
+import { dailyRepairBy } from '../../../tools/prove/ring/daily-repair.ts';
 import { scheduleRepairs, setHintWindow } from '../../../tools/prove/ring/management.ts';
 import type { RingNode } from '../../../tools/prove/ring/plan.ts';
 import type { Ring } from '../../../tools/prove/ring/ring.ts';
@@ -51,31 +45,11 @@ export function repairCases(theRing: () => Ring): void {
   test(
     'a ring node has what was decided repaired in its part of the day, and notes it',
     async () => {
-      const { address, managementUrl: url } = theNodes().one;
-      const dataFolder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
-      const management = createManagementClient({ url, timeoutMs: REPAIRED_MS_MAX });
-      let hours = 0;
-      const now = () => hours * 3_600_000;
-      const keep = createRepairKeeper({ management, address, dataFolder, log: pino({ enabled: false }), now });
-      const isNoted = async () => {
-        hours += 1;
-        await keep();
-        return (await readRecords(dataFolder))?.decisions !== undefined;
-      };
-      try {
-        await until('the repair of decisions', isNoted, { msMax: REPAIRED_MS_MAX, everyMs: 250 });
-        const repairs = await withSession(theRing(), theNodes().one, (session) =>
-          session.read('SELECT keyspace_name, options_primary_range, status FROM system_views.repairs'),
-        );
-        expect(repairs).toContainEqual({
-          keyspace_name: 'picl_claims',
-          options_primary_range: true,
-          status: 'success',
-        });
-      } finally {
-        await management.close();
-        await rm(dataFolder, { recursive: true });
-      }
+      await dailyRepairBy(theNodes().one);
+      const repairs = await withSession(theRing(), theNodes().one, (session) =>
+        session.read('SELECT keyspace_name, options_primary_range, status FROM system_views.repairs'),
+      );
+      expect(repairs).toContainEqual({ keyspace_name: 'picl_claims', options_primary_range: true, status: 'success' });
     },
     MS_MAX,
   );

@@ -159,3 +159,8 @@ export async function scheduleRepairs(node: RingNode, every: string | undefined)
     executes('org.apache.cassandra.db:type=AutoRepairService', { operation, parameters: ['full', value] }, z.unknown());
   await askNode(node, [call('setRepairMinInterval', every ?? '3d'), call('setAutoRepairEnabled', every !== undefined)]);
 }
+
+/** Whether a node finishes, every few minutes and by itself, decisions of which it has seen no commit. */
+export async function setOwnPaxosRepairs(node: RingNode, isOn: boolean): Promise<void> {
+  await askNode(node, [writes(STORAGE_SERVICE, 'PaxosAutoRepairsEnabled', isOn)]);
+}

@@ -4,6 +4,7 @@ import type { ProofRow } from '../proof-row.ts';
 import { assignmentsRace } from './assignments-race.ts';
 import { claimsRace } from './claims-race.ts';
 import { clockSkew } from './clock-skew.ts';
+import { commitLost } from './commit-lost.ts';
 import { cut } from './cut.ts';
 import { grow } from './grow.ts';
 import { regionAnew } from './region-anew.ts';
@@ -25,6 +26,7 @@ export const ROWS: readonly ProofRow[] = [
   claimsRace,
   assignmentsRace,
   writesAcknowledged,
+  commitLost,
   roll,
   replace,
   restoreNode,

@@ -1,0 +1,34 @@
+/** A node's daily repair of what was decided, by the program that servers run, under a clock that does not wait for its part of the day. */
+
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { pino } from 'pino';
+import { createManagementClient } from '../../../app/cassandra-node/management/client.ts';
+import { createRepairKeeper } from '../../../app/cassandra-node/repair/keeper.ts';
+import { readRecords } from '../../../app/cassandra-node/repair/records.ts';
+import type { RingNode } from './plan.ts';
+
+const HOUR_MS = 3_600_000;
+const REPAIRED_MS_MAX = 120_000;
+const POLL_MS = 100;
+
+/** Resolves when the node has noted it. @throws Error when it has not after two minutes. */
+export async function dailyRepairBy({ name, address, managementUrl: url }: RingNode): Promise<void> {
+  const dataFolder = await mkdtemp(join(tmpdir(), 'picl-idp-repair-'));
+  const management = createManagementClient({ url, timeoutMs: REPAIRED_MS_MAX });
+  let now = 0;
+  const keep = createRepairKeeper({ management, address, dataFolder, log: pino({ enabled: false }), now: () => now });
+  const deadline = Date.now() + REPAIRED_MS_MAX;
+  try {
+    while ((await readRecords(dataFolder))?.decisions === undefined) {
+      if (Date.now() > deadline) throw new Error(`${name} has not repaired its decisions in ${REPAIRED_MS_MAX} ms`);
+      now += HOUR_MS;
+      await Promise.all([keep(), wait(POLL_MS)]);
+    }
+  } finally {
+    await management.close();
+    await rm(dataFolder, { recursive: true });
+  }
+}
