@@ -18,6 +18,8 @@ const TOGETHER_MS_MAX = 900_000;
 /** A repair of a small ring ends in seconds, and one of a large ring is not to be asked for each second. */
 const FIRST_LOOK_MS = 250;
 const LOOK_MS_MAX = 15_000;
+/** The end of a repair is seen late by a fifth of its time at most. */
+const LOOK_GROWTH = 1.2;
 /** One message that is dropped fails a whole repair, and Cassandra drops some of its own when gossip changes while it writes them. */
 const ATTEMPTS_MAX = 3;
 /** Was told when it began. */
@@ -138,7 +140,7 @@ function patient(clock: Clock): Clock {
     now: clock.now,
     sleep: (asked) => {
       const next = ms;
-      ms = Math.min(2 * ms, Math.max(asked, LOOK_MS_MAX));
+      ms = Math.min(Math.ceil(LOOK_GROWTH * ms), Math.max(asked, LOOK_MS_MAX));
       return clock.sleep(next);
     },
   };
