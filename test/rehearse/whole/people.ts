@@ -13,7 +13,7 @@ const [url = '', tokensUrl = '', email = '', password = ''] = process.argv.slice
 const REQUEST_MS_MAX = 10_000;
 const HOUR_MS = 3_600_000;
 /** With less, these loops would be most of what two processors do. */
-const PAUSE_MS = 250;
+const PAUSE_MS = 500;
 let goesOn = true;
 process.stdin.resume().once('end', () => {
   goesOn = false;

@@ -6,6 +6,7 @@ import { closeSync, mkdirSync, openSync, readFileSync, readlinkSync } from 'node
 import { writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { command } from './command.ts';
+import { BOOTING_NICENESS } from './precedence.ts';
 
 /** Its first process is there in a fifth of a second, and later when twenty others start. */
 const LEADER_MS_MAX = 60_000;
@@ -35,7 +36,7 @@ interface ContainerOptions {
 
 /** Starts it. Its units are not there yet when this ends. @throws Error with the last lines of its console. */
 export async function startContainer({ name, hostname, root, consoleFile }: ContainerOptions): Promise<Container> {
-  const cgroup = `${CGROUPS}/${name}`;
+  const cgroup = cgroupOf(name);
   mkdirSync(cgroup, { recursive: true });
   const console = openSync(consoleFile, 'w');
   const nspawn = [
@@ -47,10 +48,13 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
   ];
   // Not by `--network-namespace-path`: /sys would show another namespace's links.
   const entered = 'echo 0 >"$1/cgroup.procs"; shift; exec "$@"';
-  const parameters = ['-c', entered, 'sh', cgroup, 'nsenter', `--net=/run/netns/${name}`, ...nspawn];
+  const nice = ['nice', `--adjustment=${BOOTING_NICENESS}`];
+  const parameters = ['-c', entered, 'sh', cgroup, ...nice, 'nsenter', `--net=/run/netns/${name}`, ...nspawn];
   const child = spawn('/bin/sh', parameters, {
     env: { PATH: process.env['PATH'], SYSTEMD_NSPAWN_API_VFS_WRITABLE: 'network' },
     stdio: ['ignore', console, console],
+    // Precedence goes by sessions, and this one has its own.
+    detached: true,
   });
   closeSync(console);
   let hasEnded = false;
@@ -85,9 +89,14 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
   };
 }
 
+/** The folder of a container's cgroup. */
+export function cgroupOf(name: string): string {
+  return `${CGROUPS}/${name}`;
+}
+
 /** No process of a container runs meanwhile. It can be killed all the same. */
 export async function whileFrozen(name: string, work: () => Promise<void>): Promise<void> {
-  const file = `${CGROUPS}/${name}/cgroup.freeze`;
+  const file = `${cgroupOf(name)}/cgroup.freeze`;
   await writeFile(file, '1');
   try {
     await work();

@@ -3,9 +3,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Balancers, Network, World } from '../world.ts';
 import { illInstances, replaceInstance } from './auto-scaling.ts';
+import { cgroupOf } from './container.ts';
 import { type Instance, readInstances, releaseInterfaces } from './instances.ts';
 import type { LocalMachine } from './machine.ts';
 import { nextSteps, type Standing, type Step } from './plan.ts';
+import { givePrecedence } from './precedence.ts';
 import { createTurns } from './turns.ts';
 
 /** After a failure, and before a machine is replaced that was only just booted: what fails at once may fail for ever. */
@@ -27,6 +29,8 @@ interface Member {
   isHeld: boolean;
   /** Its instance is terminated, and this machine goes next. */
   isGivenUp: boolean;
+  /** As its balancer said at the last look. */
+  serves: boolean;
   /** The last failure that was told. */
   fault: string;
 }
@@ -101,6 +105,7 @@ export function createFleet(world: World, parts: FleetParts): Fleet {
       state.instances = instances;
       for (const step of nextSteps(instances, [...members.values()].map(standingOf))) begin(step);
 
+      noteServing(members.values(), balancers);
       const up = [...members.values()].filter((member) => standingOf(member).state === 'up');
       const memberOf = ({ id }: Instance) => up.find(({ instance }) => instance.id === id);
       const bootedAt = (instance: Instance) => memberOf(instance)?.local?.bootedAt ?? Date.now();
@@ -158,6 +163,17 @@ function createSteps({ moto }: World, { network, prepare, onStep }: FleetParts, 
   };
 }
 
+/** Each time that a machine begins to serve: what it has started anew since the last time has no precedence. */
+function noteServing(members: Iterable<Member>, balancers: Balancers): void {
+  const healthy = new Set(balancers.health().flatMap(({ state, targetId }) => (state === 'healthy' ? targetId : [])));
+  for (const member of members) {
+    const addresses = member.local?.description.links.map(({ address }) => address) ?? [];
+    const served = member.serves;
+    member.serves = [member.instance.id, ...addresses].some((id) => healthy.has(id));
+    if (member.serves && !served) givePrecedence(cgroupOf(member.name));
+  }
+}
+
 function newMember(name: string, instance: Instance): Member {
   return {
     name,
@@ -167,6 +183,7 @@ function newMember(name: string, instance: Instance): Member {
     isDown: true,
     isHeld: false,
     isGivenUp: false,
+    serves: false,
     fault: '',
   };
 }

@@ -1,0 +1,26 @@
+/** A machine that serves goes before those that boot. Only root may raise a priority. */
+
+import { spawn, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { getPriority, setPriority, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { BOOTING_NICENESS, givePrecedence } from '../../tools/rehearse/machines/precedence.ts';
+
+test('a process of any unit gets it, though another one has ended since it was listed', () => {
+  const cgroup = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  // In a session of its own, as a unit is.
+  const running = spawn('sleep', ['60'], { detached: true, stdio: 'ignore' });
+  const pid = Number(running.pid);
+  try {
+    setPriority(pid, BOOTING_NICENESS);
+    const unit = join(cgroup, 'system.slice/picl-idp-webhead.service');
+    mkdirSync(unit, { recursive: true });
+    writeFileSync(join(unit, 'cgroup.procs'), `${spawnSync('true').pid}\n${pid}\n`);
+    givePrecedence(cgroup);
+    expect(getPriority(pid)).toBe(0);
+  } finally {
+    running.kill();
+    rmSync(cgroup, { recursive: true });
+  }
+});
