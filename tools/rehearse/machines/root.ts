@@ -12,6 +12,8 @@ const CASSANDRA_JAVA_OPTIONS = [
   `-XX:MaxDirectMemorySize=${SMALL_SIZING.directMemoryMiB}M`,
   ...['-XX:-UseG1GC', '-XX:+UseSerialGC', '-XX:-AlwaysPreTouch'],
   ...QUICK_START,
+  // Reading rights anew is most of what an idle node does, and six of them share two processors.
+  ...['-Dcassandra.config.allow_system_properties=true', '-Dcassandra.settings.permissions_update_interval=8s'],
 ].join(' ');
 
 /** Programs, and people who look, are to see the memory that the type of instance has. */
