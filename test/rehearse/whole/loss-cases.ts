@@ -220,7 +220,7 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     );
 
     test(
-      'a region: its clients are led to the other one, where people sign in; new accounts wait',
+      'the primary region: its clients are led to the other one, which has its own secrets; new accounts and the search wait',
       async () => {
         await tell(rehearsal(), 'lose', FIRST);
         await until(
@@ -231,6 +231,27 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
         const outcomes = await afterwards(10);
         expect(failures(outcomes)).toEqual([]);
         expect(await signUp(rehearsal(), FIRST)).toMatch(/Service unavailable/);
+        const search = await rehearsal().exec(
+          'operator',
+          process.execPath,
+          'tools/picl-idp.cjs',
+          'logs',
+          'find',
+          'loadtest',
+        );
+        expect(search).toMatchObject({
+          code: 1,
+          stderr: expect.stringContaining('no session opens on the log router'),
+        });
+        const { machines } = await rehearsal().status();
+        const webhead = machines.find(({ role, region }) => role === 'webhead' && region === SECOND)?.name ?? '';
+        await shell(rehearsal(), webhead, 'systemctl restart picl-idp-webhead');
+        const heartbeat = ['curl', '--fail', '--silent', '--insecure', 'https://localhost:8443/__heartbeat__'];
+        await until(
+          'a webhead that starts',
+          async () => (await rehearsal().exec(webhead, ...heartbeat)).code === 0,
+          SLOWLY,
+        );
       },
       STEP_MS_MAX,
     );
