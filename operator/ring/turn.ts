@@ -208,7 +208,7 @@ async function hasTable(session: RingSession, { nodes, away = [], clock }: TurnP
   if (found.length > 0) return true;
   try {
     await awaitAgreement(session, { nodes, away, ...clock, waitMsMax: AGREEMENT_MS_MAX });
-    // Its maker's rights to it are written in all regions, which a node that has just died or come back may hold up.
+    // Cassandra then writes its maker's rights in all regions, which can time out. A superuser needs none, and the next try finds the table made.
     await untilAnswered(() => session.change(TABLE), clock);
     await awaitAgreement(session, { nodes, away, ...clock });
     return true;
