@@ -36,7 +36,7 @@ export const LANES: Readonly<Record<Lane, LaneDescription>> = {
   },
   /** Root, 12 GiB of memory, and what `npm run rehearse` needs. A rehearsal has the whole machine. */
   rehearsal: { command: 'npm run test:rehearsal', files: ['**/*.rehearsal.test.ts'], workers: '1' },
-  /** As a rehearsal: operators' long commands on its ring. */
+  /** As a rehearsal: operators' long commands on its ring, and a rehearsal that starts twice. */
   drill: { command: 'npm run test:drill', files: ['**/*.drill.test.ts'], workers: '1' },
 };
 

@@ -39,30 +39,39 @@ export interface WholeRehearsal {
 
 /** @throws Error with what the start said, when it fails */
 export async function openRehearsal(environment = DEFAULT): Promise<WholeRehearsal> {
+  // A person who works on the topology has one already, and does not wait for another.
+  if (process.env['REHEARSAL_RUNS'] === '1' && environment === DEFAULT)
+    return { ...consoleOf(process.env), assembly: 'cdk.out', stop: async () => undefined };
+  return startRehearsal(environment);
+}
+
+function consoleOf(env: NodeJS.ProcessEnv): Omit<WholeRehearsal, 'assembly' | 'stop'> {
+  const run = (...parameters: readonly string[]) => runNode([...COMMAND, ...parameters], env);
+  return {
+    console: run,
+    exec: (place, ...command) => run('exec', place, ...command),
+    begin: (place, ...command) => spawn(process.execPath, [...COMMAND, 'exec', place, ...command], { env }),
+    status: async () => {
+      const { code, stdout, stderr } = await run('status', '--json');
+      if (code !== 0) throw new Error(stderr);
+      return JSON.parse(stdout) as Status;
+    },
+  };
+}
+
+/** @param options of `npm run rehearse`. @throws Error with what the start said, when it fails */
+export async function startRehearsal(environment: string, options: readonly string[] = []): Promise<WholeRehearsal> {
   // Another environment's may run beside that of the default.
   const place = environment === DEFAULT ? {} : { PICL_IDP_REHEARSAL: `/run/picl-idp-rehearsal-${environment}` };
   const env = { ...process.env, ...place };
-  const run = (parameters: readonly string[]) => runNode(parameters, env);
-  const status = async () => {
-    const { code, stdout, stderr } = await run([...COMMAND, 'status', '--json']);
-    if (code !== 0) throw new Error(stderr);
-    return JSON.parse(stdout) as Status;
-  };
-  const rehearsal = {
-    console: (...parameters: readonly string[]) => run([...COMMAND, ...parameters]),
-    exec: (place: string, ...command: readonly string[]) => run([...COMMAND, 'exec', place, ...command]),
-    begin: (place: string, ...command: readonly string[]) =>
-      spawn(process.execPath, [...COMMAND, 'exec', place, ...command], { env }),
-    status,
-  };
-  // A person who works on the topology has one already, and does not wait for another.
-  if (process.env['REHEARSAL_RUNS'] === '1' && environment === DEFAULT)
-    return { ...rehearsal, assembly: 'cdk.out', stop: async () => undefined };
   // Of these sources, whatever `cdk.out` has.
   const assembly = `.build/cdk.rehearsal.${environment}.out`;
-  const synthesized = await run(['--disable-warning=ExperimentalWarning', 'tools/synth.ts', '--output', assembly]);
+  const synthesized = await runNode(
+    ['--disable-warning=ExperimentalWarning', 'tools/synth.ts', '--output', assembly],
+    env,
+  );
   if (synthesized.code !== 0) throw new Error(synthesized.stderr);
-  const start = [...COMMAND, '--environment', environment, '--assembly', assembly];
+  const start = [...COMMAND, '--environment', environment, '--assembly', assembly, ...options];
   const child = spawn(process.execPath, start, { env, stdio: ['ignore', 'pipe', 'pipe'] });
   let said = '';
   for (const stream of [child.stdout, child.stderr]) {
@@ -83,7 +92,7 @@ export async function openRehearsal(environment = DEFAULT): Promise<WholeRehears
     }
     await wait(POLL_MS);
   }
-  return { ...rehearsal, assembly, stop: () => stop(child) };
+  return { ...consoleOf(env), assembly, stop: () => stop(child) };
 }
 
 async function stop(child: ChildProcess): Promise<void> {
