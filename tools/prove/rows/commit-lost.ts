@@ -1,17 +1,19 @@
 /** `commit.lost`: a claim that was decided, and written only in the region that asked, holds in the other, and the daily repair writes it there. */
 
 import { eachOf } from '../../../app/platform/each-of.ts';
-import { brokenOf, none, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
+import type { Outcome } from '../history/history.ts';
+import { brokenOf, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
 import { dailyRepairBy } from '../ring/daily-repair.ts';
 import { accountsOn, forgetHints, keepHints, setOwnPaxosRepairs } from '../ring/management.ts';
-import type { Ring } from '../ring/ring.ts';
+import type { RingNode } from '../ring/plan.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
 import { createAccount } from '../workload/steps.ts';
 import { machineClock } from '../workload/testbed.ts';
+import { withRetries } from '../workload/with-retries.ts';
 
-/** Claims without a majority that are looked for. */
-const WANTED = 40;
+/** Claims with a lost commit that are looked for. */
+const WANTED = 20;
 const CUTS_MAX = 30;
 /** A cut meets some of them between the decision and its commit. */
 const AT_ONCE = 48;
@@ -23,7 +25,12 @@ const HEALED_MS = 5000;
 const CLAIMED_AGAIN_AT_ONCE = 4;
 const TRIES_MAX = 20;
 
-type SignUp = (region: string, email: string) => Promise<string>;
+interface Claim {
+  readonly email: string;
+  readonly uid: string;
+}
+
+type SignUp = (region: string, email: string) => Promise<Claim & { readonly outcome: Outcome }>;
 
 export const commitLost: ProofRow = {
   name: 'commit.lost',
@@ -34,25 +41,31 @@ export const commitLost: ProofRow = {
     const { ring, regions } = environment;
     const signUp = await signUpOf(context);
     const wanted = scaled(WANTED, scale, { atLeast: 4 });
-    const half: string[] = [];
+    const half: Claim[] = [];
     let cuts = 0;
     try {
       // Hints, and Cassandra's own look at open decisions, would do it first; neither lasts through all that a ring meets.
       for (const node of ring.nodes) await Promise.all([forgetHints(node), setOwnPaxosRepairs(node, false)]);
+      const ofOneRegion = (claims: readonly Claim[]) =>
+        heldByFewer(claims, { than: 1, of: ring.nodes.filter(({ dataCentre }) => dataCentre === regions[1]) });
       for (; half.length < wanted && cuts < CUTS_MAX; cuts += 1) {
-        half.push(...(await withoutMajority(ring, await signUpsIntoCut(context, { signUp, cut: cuts }))));
+        half.push(...(await ofOneRegion(await signUpsIntoCut(context, { signUp, cut: cuts }))));
         progress(`${half.length} of ${wanted} claims have lost their commit`);
       }
       // A second claim finishes the first one, so that these two halves are tried apart.
-      const [claimedAgain, untouched] = [half.filter((_, at) => at % 2 === 0), half.filter((_, at) => at % 2 === 1)];
-      const givenTwice = await countGiven(claimedAgain, (email) => signUp(regions[1], email));
-      const before = await withoutMajority(ring, untouched);
+      const claimedAgain = await ofOneRegion(half.filter((_, at) => at % 2 === 0));
+      const givenTwice = await countGivenAgain(claimedAgain, { signUp, environment });
+      const before = await ofOneRegion(half.filter((_, at) => at % 2 === 1));
       for (const node of ring.nodes) await dailyRepairBy(node);
-      const after = await withoutMajority(ring, before);
+      const after = await heldByFewer(before, { than: ring.nodes.length / 2 + 1, of: ring.nodes });
       return {
-        tried: `${cuts} cuts into sign-ups in ${regions[0]}, without hints: ${half.length} that were acknowledged were not in the files of a majority`,
+        tried: `${cuts} cuts into sign-ups in ${regions[0]}, without hints: ${half.length} that were acknowledged were in no file of ${regions[1]}`,
         ...brokenOf([
-          none(`of ${claimedAgain.length} such addresses, not refused in ${regions[1]}`, givenTwice),
+          {
+            what: `such addresses that ${regions[1]} was asked for, and that lost their first account`,
+            found: `${claimedAgain.length} and ${givenTwice}`,
+            holds: claimedAgain.length > 0 && givenTwice === 0,
+          },
           {
             what: 'others without a majority before the daily repair, and after it',
             found: `${before.length} and ${after.length}`,
@@ -62,7 +75,7 @@ export const commitLost: ProofRow = {
         details: { cuts, left: after },
       };
     } finally {
-      await Promise.allSettled(ring.nodes.flatMap((node) => [keepHints(node), setOwnPaxosRepairs(node, true)]));
+      await Promise.all(ring.nodes.flatMap((node) => [keepHints(node), setOwnPaxosRepairs(node, true)]));
     }
   },
 };
@@ -73,52 +86,65 @@ async function signUpOf({ environment, seed, runName }: ProofContext): Promise<S
   return async (name, email) => {
     const region = { name, store: await environment.store(name) };
     const person = { region, recorder, testbed, requester: { clientAddress: email } };
-    return (await createAccount(person, { email, replacesUid: undefined })).outcome;
+    const { account, outcome } = await createAccount(person, { email, replacesUid: undefined });
+    return { email, uid: account.uid, outcome };
   };
 }
 
-/** @returns the addresses whose sign-ups were acknowledged about the moment of the cut. */
+/** @returns the claims that were acknowledged about the moment of the cut. */
 async function signUpsIntoCut(
   { environment: { ring, regions }, runName }: ProofContext,
   { signUp, cut }: { readonly signUp: SignUp; readonly cut: number },
-): Promise<readonly string[]> {
+): Promise<readonly Claim[]> {
   let goesOn = true;
-  const clients = Array.from({ length: AT_ONCE }, async (_, client) => {
-    const acknowledged: string[] = [];
-    for (let number = 0; goesOn; number += 1) {
-      const email = `${runName}-${cut}-${client}-${number}@example.org`;
-      if ((await signUp(regions[0], email)) === 'ok') acknowledged.push(email);
-    }
-    return acknowledged.slice(-1);
+  const clients = Promise.all(
+    Array.from({ length: AT_ONCE }, async (_, client) => {
+      let last: readonly Claim[] = [];
+      for (let number = 0; goesOn; number += 1) {
+        const { outcome, ...claim } = await signUp(regions[0], `${runName}-${cut}-${client}-${number}@example.org`);
+        if (outcome === 'ok') last = [claim];
+      }
+      return last;
+    }),
+  );
+  // A client's fault is thrown when the link is whole again.
+  const ended = clients.catch(() => undefined);
+  await machineClock.pause(BEFORE_CUT_MS);
+  await ring.cut(...regions).finally(() => {
+    goesOn = false;
   });
-  const cutting = async () => {
-    await machineClock.pause(BEFORE_CUT_MS);
-    await ring.cut(...regions).finally(() => {
-      goesOn = false;
-    });
-    await machineClock.pause(CUT_MS);
-  };
-  const [last] = await Promise.all([Promise.all(clients), cutting()]);
+  await Promise.all([ended, machineClock.pause(CUT_MS)]);
   await ring.heal(...regions);
   await machineClock.pause(HEALED_MS);
   await ring.together();
-  return last.flat();
+  return (await clients).flat();
 }
 
 /** By the nodes' files: a read would repair them. */
-async function withoutMajority({ nodes }: Ring, emails: readonly string[]): Promise<readonly string[]> {
-  const held = await Promise.all(nodes.map((node) => accountsOn(node, emails)));
-  return emails.filter((email) => held.filter((own) => own.includes(email)).length <= nodes.length / 2);
+async function heldByFewer(
+  claims: readonly Claim[],
+  { than, of }: { readonly than: number; readonly of: readonly RingNode[] },
+): Promise<readonly Claim[]> {
+  const emails = claims.map(({ email }) => email);
+  const held = await Promise.all(of.map((node) => accountsOn(node, emails)));
+  return claims.filter(({ email }) => held.filter((own) => own.includes(email)).length < than);
 }
 
-/** How many of some addresses are given out, or never answered for. */
-async function countGiven(emails: readonly string[], signUp: (email: string) => Promise<string>): Promise<number> {
+/** Claims each address in the second region. @returns how many are not refused, or have another account then. */
+async function countGivenAgain(
+  claims: readonly Claim[],
+  { signUp, environment }: { readonly signUp: SignUp } & Pick<ProofContext, 'environment'>,
+): Promise<number> {
+  const [, region] = environment.regions;
+  const store = await environment.store(region);
   let given = 0;
-  await eachOf(emails, { atOnce: CLAIMED_AGAIN_AT_ONCE }, async (email) => {
-    let outcome = 'unknown';
+  await eachOf(claims, { atOnce: CLAIMED_AGAIN_AT_ONCE }, async ({ email, uid }) => {
+    let outcome: Outcome = 'unknown';
     for (let tries = 0; tries < TRIES_MAX && outcome !== 'ok' && outcome !== 'refused'; tries += 1)
-      outcome = await signUp(email);
-    if (outcome !== 'refused') given += 1;
+      ({ outcome } = await signUp(region, email));
+    // A try whose outcome was not known may have won, and be what refuses the next.
+    const account = await withRetries(() => store.sealedAccountByEmail(email, { clientAddress: email }));
+    if (outcome !== 'refused' || account?.uid !== uid) given += 1;
   });
   return given;
 }
