@@ -1,15 +1,15 @@
-/** The account of an environment: no command works in another one. */
+/** Verifies that the AWS credentials belong to the environment's account before a command uses them. */
 
 import { bounded, using } from '../app/operator/aws.ts';
 
-/** The credentials are another account's, or there are none. */
+/** The credentials are missing, invalid or for another account. */
 export class WrongAccount extends Error {
   override readonly name = 'WrongAccount';
 }
 
 interface AccountPlace {
   readonly account: string;
-  /** The region whose STS endpoint says whose credentials they are. */
+  /** The region of the STS endpoint to call. */
   readonly region: string;
 }
 
@@ -18,11 +18,11 @@ export async function requireAccount({ account, region }: AccountPlace): Promise
   const { GetCallerIdentityCommand, STSClient } = (await import('@aws-sdk/client-sts')).default;
   await using(new STSClient({ region }), async (client) => {
     const identity = await client.send(new GetCallerIdentityCommand(), bounded()).catch((cause: unknown) => {
-      throw new WrongAccount(`credentials: AWS does not take them, allowed: those of account ${account}`, { cause });
+      throw new WrongAccount(`credentials: missing or rejected by AWS, expected account ${account}`, { cause });
     });
     const { Account: got } = identity;
     if (got !== account) {
-      throw new WrongAccount(`credentials: got those of account ${got}, allowed: account ${account}`);
+      throw new WrongAccount(`credentials: got account ${got}, expected account ${account}`);
     }
   });
 }

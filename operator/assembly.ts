@@ -1,10 +1,10 @@
-/** Reads the synthesized assembly, which the CDK's app wrote into `cdk.out`: its stacks, templates and resources. */
+/** Reads stacks, templates and resources from a synthesized cloud assembly (`cdk.out`). */
 
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
 
-/** A value of a template: JSON, in which an object of one key such as `Ref` or `Fn::GetAtt` stands for a value that CloudFormation fills in. */
+/** A JSON value in a CloudFormation template. It may contain intrinsic functions such as `Ref` or `Fn::GetAtt`. */
 export type TemplateValue =
   | string
   | number
@@ -17,7 +17,7 @@ export type Properties = Readonly<Record<string, TemplateValue>>;
 export interface Resource {
   readonly Type: string;
   readonly Properties?: Properties;
-  /** The condition under which it is made. */
+  /** The name of the condition that controls whether the resource is created. */
   readonly Condition?: string;
   readonly DependsOn?: string | readonly string[];
   readonly DeletionPolicy?: string;
@@ -40,12 +40,12 @@ export interface AssembledStack {
   readonly layer: string | undefined;
   readonly account: string;
   readonly region: string;
-  /** Names of the stacks that are deployed before it. */
+  /** Names of the stacks that must be deployed first. */
   readonly dependencies: readonly string[];
   readonly terminationProtection: boolean;
-  /** CloudFormation gives them to each resource of the stack that takes tags. */
+  /** Stack tags, which CloudFormation propagates to every taggable resource. */
   readonly tags: Readonly<Record<string, string>>;
-  /** The role with which CloudFormation makes resources, which the bootstrap of the account made. */
+  /** The CloudFormation execution role that `cdk bootstrap` created. */
   readonly executionRoleArn: string | undefined;
   /** The oldest bootstrap version that the stack accepts, and the SSM parameter that holds the region's version. */
   readonly bootstrap: { readonly versionMin: number; readonly versionParameter: string } | undefined;
@@ -59,7 +59,7 @@ export interface StackResource {
   readonly resource: Resource;
 }
 
-/** The assembly is missing, is not as the CDK writes it, or lacks the environment. The message says what to do. */
+/** The assembly is missing, is malformed, or does not contain the requested environment. */
 class AssemblyRefused extends Error {
   override readonly name = 'AssemblyRefused';
 }
@@ -87,9 +87,9 @@ const templateSchema = z.looseObject({
 });
 
 /**
- * Reads every stack of an assembly, in the order of the manifest.
- * @param folder as `cdk synth` wrote it, for example `cdk.out`.
- * @throws AssemblyRefused that says how to make one.
+ * Reads every stack of an assembly, in manifest order.
+ * @param folder the output directory of `cdk synth`, for example `cdk.out`.
+ * @throws AssemblyRefused if the assembly is missing or malformed.
  */
 export function readAssembly(folder: string): readonly AssembledStack[] {
   const { artifacts } = readJson(folder, MANIFEST, manifestSchema);
@@ -114,7 +114,7 @@ export function readAssembly(folder: string): readonly AssembledStack[] {
   });
 }
 
-/** The stacks of one environment. @throws AssemblyRefused that lists the environments there are. */
+/** Returns the stacks of one environment. @throws AssemblyRefused if there are none. */
 export function stacksOf(stacks: readonly AssembledStack[], environment: string): readonly AssembledStack[] {
   const own = stacks.filter((stack) => stack.environment === environment);
   if (own.length > 0) return own;
@@ -124,14 +124,14 @@ export function stacksOf(stacks: readonly AssembledStack[], environment: string)
   );
 }
 
-/** The account of an environment's stacks, and the region of the first one. */
+/** Returns the account and region of the first stack. */
 export function placeOf(stacks: readonly AssembledStack[]): { readonly account: string; readonly region: string } {
   const [first] = stacks;
   if (first === undefined) throw new RangeError('an environment has at least one stack');
   return { account: first.account, region: first.region };
 }
 
-/** All resources of stacks, or those of some types. */
+/** Lists the resources of the stacks, optionally filtered by type. */
 export function resourcesOf(stacks: readonly AssembledStack[], ...types: readonly string[]): readonly StackResource[] {
   return stacks.flatMap((stack) =>
     Object.entries(stack.template.Resources)
@@ -140,12 +140,12 @@ export function resourcesOf(stacks: readonly AssembledStack[], ...types: readonl
   );
 }
 
-/** The name of a resource among all stacks, as in `prod-us-east-1-data/RingRing1NodeVolume`. */
+/** Returns a key that is unique across stacks, such as `prod-us-east-1-data/RingRing1NodeVolume`. */
 export function keyOf({ stack, id }: Pick<StackResource, 'stack' | 'id'>): string {
   return `${stack.name}/${id}`;
 }
 
-/** As `resourcesOf`, by `keyOf`. */
+/** Like `resourcesOf`, but indexed by `keyOf`. */
 export function resourcesByKey(
   stacks: readonly AssembledStack[],
   ...types: readonly string[]
@@ -153,12 +153,12 @@ export function resourcesByKey(
   return new Map(resourcesOf(stacks, ...types).map((place) => [keyOf(place), place]));
 }
 
-/** Whether a resource stays in the account when its stack no longer has it. */
+/** Whether the resource is retained when it is removed from its stack. */
 export function isRetained({ DeletionPolicy: policy }: Resource): boolean {
   return policy === 'Retain' || policy === 'RetainExceptOnCreate';
 }
 
-/** The id of the resource of the same template that a value refers to, by `Ref` or by `Fn::GetAtt`. */
+/** Returns the logical id that a `Ref` or `Fn::GetAtt` points to. */
 export function referredId(value: TemplateValue | undefined): string | undefined {
   const { Ref: ref, 'Fn::GetAtt': attribute } = members(value);
   if (typeof ref === 'string') return ref;
@@ -166,12 +166,12 @@ export function referredId(value: TemplateValue | undefined): string | undefined
   return typeof id === 'string' && id !== '' ? id : undefined;
 }
 
-/** A value as an object; an empty one for anything else. */
+/** Returns the value if it is an object, otherwise `{}`. */
 export function members(value: TemplateValue | undefined): Properties {
   return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Properties) : {};
 }
 
-/** A value as a list; an empty one for anything else. */
+/** Returns the value if it is an array, otherwise `[]`. */
 export function items(value: TemplateValue | undefined): readonly TemplateValue[] {
   return Array.isArray(value) ? value : [];
 }
@@ -199,7 +199,7 @@ function bootstrapOf({
   return versionMin === undefined || versionParameter === undefined ? undefined : { versionMin, versionParameter };
 }
 
-/** The CDK leaves the partition for the command line to fill in. */
+/** Resolves the partition placeholder, which the CDK leaves for its CLI to substitute. */
 function literalRoleArn(arn: string | undefined): string | undefined {
   // biome-ignore lint/suspicious/noTemplateCurlyInString: it is the CDK's placeholder
   return arn?.replace('${AWS::Partition}', 'aws');
@@ -211,7 +211,7 @@ function readJson<Schema extends z.ZodType>(folder: string, file: string, schema
   try {
     text = readFileSync(path, 'utf8');
   } catch (cause) {
-    throw new AssemblyRefused(`assembly: ${path} cannot be read; "npm run synth" in a checkout makes the assembly`, {
+    throw new AssemblyRefused(`assembly: cannot read ${path}; run "npm run synth" in a checkout to create it`, {
       cause,
     });
   }
@@ -219,7 +219,7 @@ function readJson<Schema extends z.ZodType>(folder: string, file: string, schema
   try {
     value = JSON.parse(text);
   } catch (cause) {
-    throw new AssemblyRefused(`assembly: ${path} is not JSON; "npm run synth" in a checkout makes the assembly anew`, {
+    throw new AssemblyRefused(`assembly: ${path} is not JSON; run "npm run synth" in a checkout to recreate it`, {
       cause,
     });
   }
@@ -229,6 +229,6 @@ function readJson<Schema extends z.ZodType>(folder: string, file: string, schema
 function checked<Schema extends z.ZodType>(schema: Schema, value: unknown, what: string): z.infer<Schema> {
   const parsed = schema.safeParse(value);
   if (parsed.success) return parsed.data;
-  const faults = parsed.error.issues.map(({ path, message }) => `${path.join('.') || 'the whole'}: ${message}`);
-  throw new AssemblyRefused(`assembly: ${what} is not as the CDK writes it: ${faults.join('; ')}`);
+  const faults = parsed.error.issues.map(({ path, message }) => `${path.join('.') || '(root)'}: ${message}`);
+  throw new AssemblyRefused(`assembly: ${what} is malformed: ${faults.join('; ')}`);
 }

@@ -1,9 +1,9 @@
-/** The resources that a deployed stack has, as CloudFormation lists them. */
+/** Lists the resources of a deployed CloudFormation stack. */
 
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { bounded } from '../app/operator/aws.ts';
 
-/** The physical ids of a stack's resources, by logical id; none when there is no such stack. */
+/** Maps logical ids to physical ids. The map is empty if the stack does not exist. */
 export async function physicalIds(
   client: CloudFormationClient,
   stackName: string,
@@ -23,7 +23,7 @@ export async function physicalIds(
   return ids;
 }
 
-/** Whether CloudFormation says that there is no such stack. It has no error of its own for it. */
+/** Whether the error means that the stack does not exist. CloudFormation has no dedicated error code for that. */
 export function isAbsent(error: unknown): boolean {
   return error instanceof Error && error.name === 'ValidationError' && error.message.includes('does not exist');
 }

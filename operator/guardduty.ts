@@ -1,6 +1,6 @@
 /**
- * What Amazon GuardDuty makes in a network where it watches machines by itself: an endpoint and a security group. No stack has them, they stay
- * when the machines are gone, and AWS deletes no network that holds them.
+ * Finds the VPC endpoint and security group that GuardDuty creates automatically to monitor instances. They belong to
+ * no stack, outlive the instances and block deletion of the VPC.
  */
 
 import type { EC2Client } from '@aws-sdk/client-ec2';

@@ -1,10 +1,12 @@
-/** Log groups that stand under the names of an environment's stacks: one that no stack has is in the way of the next deploy. */
+/**
+ * Finds existing log groups whose names an environment's templates use. An orphaned log group blocks the next deploy.
+ */
 
 import type { CloudWatchLogsClient } from '@aws-sdk/client-cloudwatch-logs';
 import { bounded } from '../app/operator/aws.ts';
 import { type AssembledStack, items, members, resourcesOf, type TemplateValue } from './assembly.ts';
 
-/** The name of a log group, or what its name begins with where the rest is new with each stack. */
+/** A log group's full name (`isWhole`), or its prefix if each stack generates a new suffix. */
 export interface LogGroupName {
   readonly text: string;
   readonly isWhole: boolean;
@@ -16,7 +18,7 @@ export function logGroupNames(stacks: readonly AssembledStack[]): readonly LogGr
   );
 }
 
-/** The log groups that stand under a name. */
+/** Lists the existing log groups that match a name or prefix. */
 export async function standingLogGroups(
   client: CloudWatchLogsClient,
   { text, isWhole }: LogGroupName,

@@ -1,4 +1,4 @@
-/** The machines of an environment, as its Auto Scaling groups and launch templates name them. */
+/** Reads an environment's Auto Scaling groups and launch templates from its CloudFormation templates. */
 
 import { ELASTIC_ADDRESS_TAG, MACHINE_TAG } from '../lib/names.ts';
 import {
@@ -17,29 +17,29 @@ export interface MachineGroup extends StackResource {
   readonly launch: StackResource;
   /** The launch template's data. */
   readonly launchData: Properties;
-  /** What its machines do, as their tags say it: for example `webhead`. */
+  /** The instances' role tag, for example `webhead`. */
   readonly role: string;
   readonly instanceType: string;
   readonly machinesMin: number;
   readonly machinesMax: number;
-  /** Sizes of each machine's disks that are deleted with it. GiB */
+  /** Sizes of the volumes that are deleted with each instance, in GiB. */
   readonly diskGiB: readonly number[];
-  /** Whether each machine reports its metrics every minute. */
+  /** Whether detailed monitoring is enabled. */
   readonly monitored: boolean;
-  /** Whether each machine keeps the public address that it starts with: an elastic one would take its place. */
+  /** Whether each instance keeps its auto-assigned public IP, rather than replacing it with an Elastic IP. */
   readonly publicAddress: boolean;
-  /** An image id, or `resolve:ssm:NAME`; nothing when the template computes it. */
+  /** An AMI id or `resolve:ssm:NAME`. Undefined if the value is an intrinsic function. */
   readonly imageId: string | undefined;
 }
 
 const GROUP = 'AWS::AutoScaling::AutoScalingGroup';
 const LAUNCH_TEMPLATE = 'AWS::EC2::LaunchTemplate';
-/** Groups that stand empty until an operator raises them, and then stay. */
+/** Roles whose groups are deployed empty and run permanently once an operator starts them. */
 const RAISED_ROLES: readonly string[] = ['ring-node'];
-/** Disk of a machine whose template leaves it to the image. GiB */
+/** The AMI's root volume size, used if the launch template sets none. */
 const IMAGE_DISK_GIB = 8;
 
-/** @throws Error that names the group whose launch template is not in its own stack, or has no literal instance type or role. */
+/** @throws Error if a group's launch template is in another stack, or has no literal instance type or role tag. */
 export function machineGroups(stacks: readonly AssembledStack[]): readonly MachineGroup[] {
   return resourcesOf(stacks, GROUP).map((place) => {
     const { stack, id, resource } = place;
@@ -54,7 +54,7 @@ export function machineGroups(stacks: readonly AssembledStack[]): readonly Machi
     const tags = machineTags(launchData);
     const role = tagOf(tags, 'picl-idp:role');
     if (role === undefined)
-      throw new Error(`${stack.name}: the launch template of ${id} names no role of its machines`);
+      throw new Error(`${stack.name}: the launch template of ${id} has no role tag for its instances`);
     return {
       ...place,
       launch: { stack, id: launchId, resource: template },
@@ -69,7 +69,7 @@ export function machineGroups(stacks: readonly AssembledStack[]): readonly Machi
   });
 }
 
-/** How many machines of a group run in a month in which nothing happens. */
+/** Returns the group's steady-state instance count. */
 export function machinesRunning({ role, machinesMin, machinesMax }: MachineGroup): number {
   return RAISED_ROLES.includes(role) ? machinesMax : machinesMin;
 }
@@ -84,7 +84,7 @@ function takesElasticAddress(stack: AssembledStack, machine: string | undefined)
   return machine !== undefined && addresses.some(({ resource }) => tagOf(resource, ELASTIC_ADDRESS_TAG) === machine);
 }
 
-/** The tags that each machine gets, in the form of a resource's tags. */
+/** Returns the launch template's instance tags in the shape that `tagOf` accepts. */
 function machineTags(data: Properties): Pick<Resource, 'Properties'> {
   const ofMachines = items(data['TagSpecifications'])
     .map(members)

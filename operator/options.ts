@@ -1,4 +1,4 @@
-/** What several of these commands share: options, and where the templates are. */
+/** Command-line options shared by several operator commands. */
 
 import { Option } from 'commander';
 import { readEndpoint } from '../app/operator/options.ts';
@@ -11,26 +11,24 @@ export interface TemplatesOptions {
 }
 
 export function assemblyOption(): Option {
-  return new Option('--assembly <folder>', 'what `npm run synth` wrote').default(ASSEMBLY_FOLDER);
+  return new Option('--assembly <folder>', 'the cloud assembly written by `npm run synth`').default(ASSEMBLY_FOLDER);
 }
 
-/** For commands that read templates in earlier releases: scripts that name the folder still work, with a warning. */
+/** Keeps old scripts working for commands that no longer read templates: `--assembly` only prints a warning. */
 export function unreadAssemblyOption(): Option {
-  return new Option('--assembly <folder>', 'no longer read: environments are as regions/ has them').argParser(
-    (folder) => {
-      console.error(`--assembly is no longer read: the environment is as regions/ has it, not as ${folder} does`);
-      return folder;
-    },
-  );
+  return new Option('--assembly <folder>', 'ignored: environments are read from regions/').argParser((folder) => {
+    console.error(`--assembly is ignored: the environment is read from regions/, not from ${folder}`);
+    return folder;
+  });
 }
 
 export function ringOption(): Option {
-  return new Option('--ring <file>', 'a ring that a file describes, in place of an environment');
+  return new Option('--ring <file>', 'a file that describes a Cassandra cluster, instead of an environment');
 }
 
 export function contactOption(): Option {
   return new Option(
     '--contact <host:port>',
-    'where the ring is reached by CQL: a ring node, the balancer, or the near end of a forwarded port',
+    'the CQL contact point: a Cassandra node, the load balancer or a locally forwarded port',
   ).argParser(readEndpoint);
 }

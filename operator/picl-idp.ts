@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The command line of those who operate the service: `picl-idp COMMAND`. */
+/** Entry point of the operator CLI: `picl-idp COMMAND`. */
 
 import { runCommandLine } from '../app/operator/command-line.ts';
 import { serviceCommands } from '../app/operator/commands.ts';
@@ -12,7 +12,7 @@ import { regionCommand } from './region/command.ts';
 import { ringCommand } from './ring/command.ts';
 
 await runCommandLine(
-  'Operates the identity service: its account, its secrets and keys, its ring and schema, storage nodes and their users, its price.',
+  'Operates the identity service: AWS account, secrets and keys, Cassandra cluster and schema, storage nodes and their users, and cost.',
   [
     ...serviceCommands(
       keysOfEnvironmentsCommand(),

@@ -12,13 +12,13 @@ const OPEN_MS_MAX = 60_000;
 const POLL_MS = 200;
 const END_MS_MAX = 5000;
 const SAID_CHARACTERS_MAX = 500;
-/** Of AWS, which also the command line calls for sessions. */
+/** AWS's Session Manager plugin, which the AWS CLI also uses. */
 const PLUGIN = 'session-manager-plugin';
-/** The plugin reads the session's token from this variable, so that no list of processes shows it. */
+/** The plugin reads the session token from this variable, which keeps it out of process listings. */
 const TOKEN_VARIABLE = 'AWS_SSM_START_SESSION_RESPONSE';
 
 export interface PortSession {
-  /** The local end. */
+  /** The local end of the tunnel. */
   readonly port: number;
   close(): Promise<void>;
 }
@@ -61,7 +61,7 @@ export async function openPortSession({ region, instanceId, via, host }: PortSes
   );
   const close = async () => {
     await end(plugin);
-    // A session that nobody ends is ended by AWS, after some minutes without use.
+    // AWS terminates an abandoned session after its idle timeout.
     await client.send(new sdk.TerminateSessionCommand({ SessionId }), bounded()).catch(() => undefined);
     client.destroy();
   };
@@ -74,7 +74,7 @@ export async function openPortSession({ region, instanceId, via, host }: PortSes
   return { port, close };
 }
 
-/** @throws Error with what the session said, when it ends or takes too long */
+/** @throws Error with the session's output if it exits or times out. */
 async function waitUntilOpen(plugin: ChildProcess, port: number, via: string): Promise<void> {
   let said = '';
   for (const stream of [plugin.stdout, plugin.stderr]) {

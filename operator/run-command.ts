@@ -8,7 +8,7 @@ const ANSWER_SECONDS_MAX = 30;
 const POLL_MS = 500;
 const POLLS_MAX = 80;
 const ERROR_CHARACTERS_MAX = 300;
-/** The states in which Systems Manager lists a command that has not ended. */
+/** The SSM statuses of an unfinished command. */
 const RUNNING: readonly (string | undefined)[] = ['Pending', 'InProgress', 'Delayed'];
 /** Polling again cannot fix these, unlike throttling or a network error. */
 const CREDENTIAL_ERRORS = [

@@ -1,4 +1,4 @@
-/** The process in which a command runs. */
+/** The clock, identity and terminal of the current process. */
 
 import { hostname } from 'node:os';
 import { createInterface } from 'node:readline/promises';
@@ -7,15 +7,15 @@ import type { Clock } from '../app/operator/cluster/gate.ts';
 
 export const systemClock: Clock = { now: Date.now, sleep: (milliseconds) => sleep(milliseconds) };
 
-/** By which others are told whom they wait for. */
+/** Identifies this process to other operators who are waiting for it. */
 export function runner(): string {
   return `process ${process.pid} on ${hostname()}`;
 }
 
-/** Asks the person at the terminal. @returns what was typed; undefined without a terminal. */
+/** Prompts on the terminal. @returns the reply, or undefined if stdin is not a TTY. */
 export async function askOnTerminal(question: string): Promise<string | undefined> {
   if (process.stdin.isTTY !== true) return undefined;
-  // Answers for programs go to the standard output.
+  // Prompt on stderr, to keep stdout machine-readable.
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   try {
     return (await terminal.question(question)).trim();

@@ -1,4 +1,4 @@
-/** Replaces the folder of an assembly as a whole, and only when no command of the CDK uses it. */
+/** Replaces a cloud assembly directory as a unit, unless a CDK command is using it. */
 
 import {
   existsSync,
@@ -13,24 +13,24 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 
-/** The CDK's lock file for an assembly that is being written or read: it contains the id of the process. */
+/** The CDK's write and read lock files. Each contains the holder's process id. */
 const WRITER = 'synth.lock';
 const LOCK = /^(synth|read\.\d+\.\d+)\.lock$/;
-/** No synth takes so long: a temporary folder that is older belongs to a process that was killed. */
+/** No synth takes this long, so an older temporary directory was left by a killed process. */
 const LEFT_OVER_MS_MIN = 3_600_000;
-/** In the folder of a synth: the assembly that was there, while the new one takes its place. */
+/** The subdirectory of the temporary directory that holds the previous assembly during the swap. */
 const OLD = 'old';
 
-/** A living process uses the assembly. */
+/** A running process holds a lock on the assembly. */
 export class AssemblyInUse extends Error {
   override readonly name = 'AssemblyInUse';
 }
 
 /**
- * Makes an assembly beside the existing one, which stays as it is when that fails.
- * @param make writes into the folder that it is given.
- * @returns what `make` does
- * @throws AssemblyInUse before anything is made, or before anything is taken away
+ * Builds a new assembly next to the existing one and swaps it in. A failure leaves the existing assembly unchanged.
+ * @param make writes an assembly into the given directory and returns whether it succeeded.
+ * @returns the result of `make`.
+ * @throws AssemblyInUse before the build or before the swap.
  */
 export function replaceAssembly(output: string, make: (folder: string) => boolean): boolean {
   refuseWhileUsed(output);
@@ -46,7 +46,7 @@ export function replaceAssembly(output: string, make: (folder: string) => boolea
     if (!make(made)) return false;
     refuseWhileUsed(folder);
     if (existsSync(folder)) {
-      // From here on, this lock makes other commands of the CDK refuse to read the folder.
+      // This lock stops other CDK commands from reading the directory.
       writeFileSync(join(folder, WRITER), String(process.pid));
       renameSync(folder, join(work, OLD));
     }
@@ -58,20 +58,20 @@ export function replaceAssembly(output: string, make: (folder: string) => boolea
   }
 }
 
-/** Moves an assembly back, unless there is another one. */
+/** Restores the previous assembly unless a new one is in place. */
 function putBack(old: string, folder: string): void {
   if (!existsSync(old) || existsSync(folder)) return;
   renameSync(old, folder);
   rmSync(join(folder, WRITER), { force: true });
 }
 
-/** @returns the id of the process that moved it away; 0 where none did */
+/** @returns the id of the process that moved the assembly aside, or 0 if there is none. */
 function writerOf(old: string): number {
   const lock = join(old, WRITER);
   return existsSync(lock) ? Number(readFileSync(lock, 'utf8')) : 0;
 }
 
-/** The folders of synths that are at work, or were killed. */
+/** Lists the temporary directories of running or killed synths. */
 function worksOf(beside: string): readonly string[] {
   const folder = dirname(beside);
   return readdirSync(folder)
@@ -84,11 +84,11 @@ function refuseWhileUsed(folder: string): void {
   const user = locks.map((name) => Number(readFileSync(join(folder, name), 'utf8'))).find(isAlive);
   if (user !== undefined)
     throw new AssemblyInUse(
-      `${folder} is in use by a command of the CDK (process ${user}): try again when that has ended, or name another folder by --output`,
+      `${folder} is in use by a CDK command (process ${user}): try again after it exits, or choose another folder with --output`,
     );
 }
 
-/** Whether a process of this machine still runs, of any user. */
+/** Whether a local process is running, under any user. */
 function isAlive(pid: number): boolean {
   if (!Number.isInteger(pid) || pid <= 0) return false;
   try {

@@ -1,4 +1,6 @@
-/** Generates the IAM policy with which CloudFormation deploys, from the resources in the templates. Operators name it at bootstrap. */
+/**
+ * Generates the CloudFormation execution policy from the templates' resources. Operators pass it to `cdk bootstrap`.
+ */
 
 import { allowed, type PolicyStatement, policy } from '../lib/machine/policy.ts';
 import { type AssembledStack, items, members, resourcesOf } from '../operator/assembly.ts';
@@ -6,11 +8,11 @@ import { type AssembledStack, items, members, resourcesOf } from '../operator/as
 /** The actions that create, change and delete the resources of one service. */
 interface Service {
   readonly actions: readonly string[];
-  /** The service is global, so a condition on the region would not match ours. */
+  /** The service is global, so the `aws:RequestedRegion` condition must not apply. */
   readonly isGlobal?: boolean;
 }
 
-/** By the middle part of the types of resources. Roles and buckets have statements of their own, which name them. */
+/** Keyed by the service in `AWS::Service::Type`. IAM and S3 have separate, resource-scoped statements. */
 const SERVICES: Readonly<Record<string, Service>> = {
   AutoScaling: { actions: ['autoscaling:*'] },
   Backup: { actions: ['backup:*', 'backup-storage:Mount*'] },
@@ -35,10 +37,12 @@ const SERVICES: Readonly<Record<string, Service>> = {
   WAFv2: { actions: ['wafv2:*'] },
 };
 
-/** `Fn::GetStackOutput` reads another region's stack with the permissions of the one that is deployed. */
+/** `Fn::GetStackOutput` reads a stack in another region with the deploying stack's permissions. */
 const READS_OTHER_STACKS = 'cloudformation:DescribeStacks';
 
-/** A deployment does not need to read stored data: a template that asks for a secret's value gets none, either. */
+/**
+ * Denied data-plane actions, which a deploy never needs. This also stops a template from resolving a secret's value.
+ */
 const READS_OR_USES = [
   'ec2:CreateKeyPair',
   'ec2:GetConsole*',
@@ -65,7 +69,7 @@ const READS_OR_USES = [
   'ssm:StartSession',
 ];
 
-/** Denied actions: those that affect the whole account, cost money for a year, or delete what is retained on purpose. */
+/** Denied actions that affect the whole account, make long-term purchases or delete retained data. */
 const BEYOND_THE_STACKS = [
   'acm:ExportCertificate',
   'backup:DeleteBackupVaultLockConfiguration',
@@ -83,7 +87,10 @@ const BEYOND_THE_STACKS = [
   'ses:PutAccount*',
 ];
 
-/** Boundaries are for owners who lay one over all roles. The boundary of CloudFormation's own role says which may be put or removed. */
+/**
+ * Includes the boundary actions for accounts that require a permissions boundary on every role. The execution role's
+ * own boundary limits which boundaries it can set or remove.
+ */
 const ROLE_ACTIONS = [
   'iam:CreateRole',
   'iam:DeleteRole',
@@ -112,7 +119,7 @@ const PROFILE_ACTIONS = [
   'iam:TagInstanceProfile',
   'iam:UntagInstanceProfile',
 ];
-/** Listing tells names of objects: CloudFormation asks for it to make a bucket. None reads an object. */
+/** CloudFormation needs `ListBucket`, which reveals object keys, to create a bucket. No action here reads an object. */
 const BUCKET_ACTIONS = [
   's3:CreateBucket',
   's3:DeleteBucket',
@@ -126,19 +133,22 @@ const BUCKET_ACTIONS = [
   's3:TagResource',
   's3:UntagResource',
 ];
-/** The common prefix of our buckets' names. */
+/** Matches all of this project's buckets. */
 const BUCKETS = 'arn:aws:s3:::picl-idp-*';
 const LINKED_ROLES = 'arn:aws:iam::*:role/aws-service-role/*';
 
-/** From memory, AWS keeps 24 characters of the stack's name. Fewer are safe, as long as an environment's whole name is among them. */
+/**
+ * From memory, generated role names keep 24 characters of the stack name. A shorter prefix is safe if it includes the
+ * full environment name.
+ */
 const STACK_CHARACTERS_KEPT = 20;
 
-/** The longest policy that AWS accepts, not counting white space. */
+/** IAM's size limit for a managed policy, excluding whitespace. */
 export const DEPLOY_POLICY_CHARACTERS_MAX = 6144;
 
 /**
- * The policy for all stacks: fit for each account of theirs.
- * @throws RangeError that names a type of resource of a service that has no row here.
+ * Builds one policy that is valid in every account of the given stacks.
+ * @throws RangeError if a resource type's service is missing from `SERVICES`.
  */
 export function deployPolicy(stacks: readonly AssembledStack[]) {
   const services = servicesOf(stacks);
@@ -156,7 +166,7 @@ export function deployPolicy(stacks: readonly AssembledStack[]) {
   ]);
 }
 
-/** The policy as the file holds it. @throws RangeError if IAM would reject it as too long. */
+/** Serializes the policy. @throws RangeError if it exceeds IAM's size limit. */
 export function deployPolicyText(stacks: readonly AssembledStack[]): string {
   const document = deployPolicy(stacks);
   const { length } = JSON.stringify(document);
@@ -168,7 +178,7 @@ export function deployPolicyText(stacks: readonly AssembledStack[]): string {
   return `${JSON.stringify(document, undefined, 2)}\n`;
 }
 
-/** Allows only roles of our stacks, which CloudFormation names after them, passed only to the services in the templates. */
+/** Limits IAM actions to roles named after these stacks, and `PassRole` to the services that the templates trust. */
 function roleStatements(stacks: readonly AssembledStack[]): readonly PolicyStatement[] {
   // Only stacks that have such resources count, because the policy's length is limited.
   const prefixes = (type: string) => unique(resourcesOf(stacks, type).map(({ stack }) => prefixOf(stack)));
@@ -197,7 +207,7 @@ function servicesOf(stacks: readonly AssembledStack[]): readonly Service[] {
   return Object.entries(SERVICES).flatMap(([name, service]) => (used.has(name) ? [service] : []));
 }
 
-/** What the names of a stack's roles begin with, as far as CloudFormation leaves it: it shortens the stack's part of a long name at its end. */
+/** Returns the name prefix of a stack's roles. CloudFormation truncates the stack name in long generated names. */
 function prefixOf({ name, region, environment }: AssembledStack): string {
   return `${environment === undefined ? name : `${environment}-${region}`}-`.slice(0, STACK_CHARACTERS_KEPT);
 }

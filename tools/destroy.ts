@@ -1,4 +1,4 @@
-/** `npm run destroy -- ENV`: deletes an environment at once, after listing what is deleted and what stays. */
+/** `npm run destroy -- ENV`: lists what will be deleted and retained, then deletes all of an environment's stacks. */
 
 import { createInterface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,14 +18,16 @@ interface Options {
 }
 
 await new Command('npm run destroy --')
-  .description('Deletes all stacks of an environment, last ones first, after listing what is deleted and what stays.')
+  .description(
+    'Lists what will be deleted and retained, then deletes all stacks of an environment in reverse dependency order.',
+  )
   .argument('<environment>', 'for example loadtest')
-  .option('--yes', "do not ask for the environment's name", false)
-  .option('--dry-run', 'only list what would be deleted and what would stay', false)
+  .option('--yes', 'skip the confirmation prompt', false)
+  .option('--dry-run', 'only list what would be deleted and retained', false)
   .addOption(assemblyOption())
   .addHelpText(
     'after',
-    '\nRun it again whenever it was stopped, or left something. Exit code 0 when no stack of the environment is left.',
+    '\nSafe to run again after an interruption or a partial failure. Exits with code 0 once all stacks are deleted.',
   )
   .action(async (environment: string, options: Options) => {
     process.exitCode = await destroy(environment, options).catch((error: unknown) => {
@@ -39,7 +41,7 @@ async function destroy(environment: string, { assembly, yes, dryRun }: Options):
   const stacks = stacksOf(readAssembly(assembly), environment);
   const reason = protectionText(stacks);
   if (reason !== undefined && !dryRun) {
-    console.error(`destroy: ${environment} is not deleted: ${reason}`);
+    console.error(`destroy: cannot delete ${environment}: ${reason}`);
     return EXIT_FAULT;
   }
   show(environment, stacks);
@@ -52,21 +54,21 @@ async function destroy(environment: string, { assembly, yes, dryRun }: Options):
   const left = await deleteStacks({ stacks, log: console.log, sleep, now: Date.now });
   if (left.length === 0) {
     await removeLogGroups(stacks, console.log);
-    console.log(`${environment} is gone`);
+    console.log(`${environment} is deleted`);
     return EXIT_OK;
   }
-  console.error(`destroy: ${left.length} of ${stacks.length} stacks are left: ${left.join(', ')}`);
+  console.error(`destroy: ${left.length} of ${stacks.length} stacks were not deleted: ${left.join(', ')}`);
   return EXIT_FAULT;
 }
 
 function show(environment: string, stacks: readonly AssembledStack[]): void {
   const { account } = placeOf(stacks);
   console.log(`${environment} in account ${account}: ${stacks.length} stacks, ${resourcesOf(stacks).length} resources`);
-  console.log(['Goes for good:', ...lostResources(stacks).map((line) => `  ${line}`)].join('\n'));
-  console.log(['Stays:', ...retainedResources(stacks).map((line) => `  ${line}`), ''].join('\n'));
+  console.log(['Permanently deleted:', ...lostResources(stacks).map((line) => `  ${line}`)].join('\n'));
+  console.log(['Retained:', ...retainedResources(stacks).map((line) => `  ${line}`), ''].join('\n'));
 }
 
-/** A line of standard input; nothing when it ends before. */
+/** Prompts for a line on stdin. Returns undefined at end of input. */
 async function typed(question: string): Promise<string | undefined> {
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
   const ended = new Promise<undefined>((resolve) => terminal.once('close', () => resolve(undefined)));
@@ -77,7 +79,7 @@ async function typed(question: string): Promise<string | undefined> {
   }
 }
 
-/** An error's message and those of its causes. */
+/** Joins the messages of an error and its causes. */
 function explain(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.cause === undefined ? error.message : `${error.message}: ${explain(error.cause)}`;

@@ -1,4 +1,7 @@
-/** `npm run docs`: writes the pages made from templates, and from the proof's table of failures; `--check` only reports whether they are current. */
+/**
+ * `npm run docs`: generates docs from the templates and the fault-injection scenarios. `--check` only verifies that
+ * they are up to date.
+ */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { regionFailuresPage } from './prove/cases-page.ts';
@@ -16,7 +19,7 @@ await reportFaults(async () => {
       writeFileSync(file, text);
       console.log(`wrote ${file}`);
     } else if (readFileSync(file, 'utf8') !== text) {
-      console.log(`${file} is not current: npm run docs writes it`);
+      console.log(`${file} is out of date: run npm run docs`);
       process.exitCode = 1;
     }
   }

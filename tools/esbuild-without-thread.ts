@@ -1,3 +1,6 @@
-/** Imported before esbuild, it keeps synchronous calls off esbuild's thread: the thread sometimes ended without an answer, and its caller hung. */
+/**
+ * Import this before esbuild to disable its worker thread, which sometimes exited without responding and hung
+ * synchronous calls.
+ */
 
 process.env['ESBUILD_WORKER_THREADS'] = '0';

@@ -1,4 +1,4 @@
-/** `npm run guard`: the part of a review that fails a build. It refuses what a deploy would lose for good, and what AWS would refuse. */
+/** `npm run guard`: the CI gate of a review. Fails on changes that would lose data or that AWS would reject. */
 
 import { Command } from 'commander';
 import { ACCEPTED_FILE } from './guard/accepted.ts';
@@ -18,16 +18,16 @@ interface Options {
 
 new Command('npm run guard --')
   .description(
-    'Compares the templates of these sources with the snapshots of an older commit. Exit codes: 0 nothing stateful is lost and AWS takes it, 1 something is lost or refused, 2 nothing was compared. `npm run review` says more.',
+    "Compares the working tree's templates with the snapshots of a base commit. Exit codes: 0 safe to deploy, 1 data would be lost or the change is rejected, 2 the comparison could not run. `npm run review` gives the full report.",
   )
-  .option('--base <commit>', 'what to compare with (default: where this branch left main)')
+  .option('--base <commit>', 'the commit to compare with (default: the merge base with main)')
   .option(
     '--accept <resources...>',
-    `what is meant to be lost, or is deployed in the order that AWS takes, as the guard names it: STACK/LOGICAL-ID or STACK. For CI, use ${ACCEPTED_FILE}`,
+    `findings to accept because the loss is intended or you deploy in the required order: STACK/LOGICAL-ID or STACK. For CI, use ${ACCEPTED_FILE}`,
     [],
   )
-  .option('--json', 'answer for programs', false)
-  .showHelpAfterError('(npm run guard -- --help lists what it can do)')
+  .option('--json', 'print JSON', false)
+  .showHelpAfterError('(run npm run guard -- --help for usage)')
   .action((options: Options) => {
     try {
       process.exitCode = guard(options);
@@ -46,11 +46,11 @@ function guard({ base: wanted, accept, json }: Options): number {
   const known = new Set([...stateful, ...refusals].map(({ resource }) => resource));
   const unknown = accept.filter((one) => !known.has(one));
   if (unknown.length > 0) {
-    console.error(`guard: --accept: got ${unknown.join(', ')}, allowed: what the guard refuses`);
+    console.error(`guard: --accept: got ${unknown.join(', ')}, allowed: a resource or stack that the guard rejects`);
     return EXIT_NOT_COMPARED;
   }
   for (const name of accepted.resources.filter((one) => !known.has(one)))
-    console.error(`guard: warning: ${ACCEPTED_FILE} accepts ${name}, which is not refused`);
+    console.error(`guard: warning: ${ACCEPTED_FILE} accepts ${name}, which the guard does not reject`);
   const isRefused = ({ resource }: { readonly resource: string }) =>
     ![...accept, ...accepted.resources].includes(resource);
   const verdict = {

@@ -1,31 +1,31 @@
 #!/usr/bin/env bash
-# Installs what the tests need beside npm's packages, on Debian and its kin. Run as root.
+# Installs the system packages that the tests need, on Debian and its derivatives. Run as root.
 set -euo pipefail
 
 packages=(
-  caddy # HTTPS of the machine of dev
+  caddy # terminates HTTPS on the dev instance
   chromium # the pages are tested in a real browser
-  chromium-headless-shell # the same without windows: pages are tested in half the time
+  chromium-headless-shell # headless build, which halves the time of the page tests
   dbus-daemon # networkctl reaches the systemd-networkd of a test through it
-  firefox-esr # signs in and syncs as people's own does
-  iproute2 # networks of their own, for a test that listens at the ports of HTTP and for the nodes of a ring
-  maven # fetches Cassandra, which Debian has no package of
-  openjdk-17-jre-headless # Cassandra runs on Java 17, and on nothing later
-  xfsprogs # a machine's volume gets a real file system
-  openssl # machines make their own certificates
+  firefox-esr # end-to-end sign-in and sync tests
+  iproute2 # network namespaces for Cassandra nodes and for tests that bind the HTTP ports
+  maven # downloads Cassandra, which Debian does not package
+  openjdk-17-jre-headless # the newest Java that Cassandra supports
+  xfsprogs # volume tests create a real file system
+  openssl # instances generate their own certificates
   systemd # the units of a release are verified by systemd-analyze
-  # What a rehearsal needs beside these, as tools/rehearse/host-needs.ts has it:
-  debian-archive-keyring # Debian signs what its images begin with
-  haproxy # stands in for load balancers
-  mmdebstrap # makes the root file systems that its images begin with
-  nftables # security groups, routes and ways out
-  procps # reads and sets what the kernel allows
-  systemd-container # machines are containers
-  util-linux # their namespaces, disks and locks
+  # Additional packages for rehearsals (see tools/rehearse/host-needs.ts):
+  debian-archive-keyring # verifies the base images' packages
+  haproxy # emulates load balancers
+  mmdebstrap # builds the base images' root file systems
+  nftables # emulates security groups, routes and NAT gateways
+  procps # reads and sets kernel parameters
+  systemd-container # runs instances as containers
+  util-linux # namespaces, disks and locks for the containers
 )
 
-# Moto, the model of AWS's APIs, runs in a virtual environment of Python. Any python3 will do that can make one, whether
-# it is Debian's or one that pyenv or the like has put before it.
+# Moto, the AWS API mock, runs in a Python virtual environment. Any python3 that can create one is fine,
+# whether it comes from Debian or from a tool such as pyenv.
 python3 -c 'import sys, ensurepip, fcntl, venv; sys.exit(sys.version_info < (3, 10))' 2>/dev/null ||
   packages+=(python3-venv)
 
@@ -38,31 +38,31 @@ if [ "${#missing[@]}" -eq 0 ]; then
 else
   export DEBIAN_FRONTEND=noninteractive
   apt-get update --quiet
-  # One that this system does not have keeps no other from being installed; the tests that need it say so.
-  there=()
+  # Skip unavailable packages so that the others are still installed. Tests report the packages that they lack.
+  available=()
   for package in "${missing[@]}"; do
-    if apt-cache show "$package" >/dev/null 2>&1; then there+=("$package"); else echo "no package $package here" >&2; fi
+    if apt-cache show "$package" >/dev/null 2>&1; then available+=("$package"); else echo "package $package is not available" >&2; fi
   done
-  apt-get install --quiet --yes --no-install-recommends "${there[@]}"
+  apt-get install --quiet --yes --no-install-recommends "${available[@]}"
 fi
 
-# Two environments are made here, or the first tests that need them would make them while others wait: moto's, whose server ends at once, since
-# its input is empty, and that of AWS's command line, by which tests run the commands of the runbook.
+# Create the virtual environments for moto and the AWS CLI (used by the runbook tests) now, so that tests do not wait for them.
+# The moto server exits immediately because its stdin is empty.
 cd "$(dirname "$0")/.."
 moto=$(sed -n "s/^const MOTO_VERSION = '\(.*\)';$/\1/p" tools/moto/moto.ts)
 awscli=$(sed -n "s/^const AWS_VERSION = '\(.*\)';$/\1/p" test/support/aws-shell.ts)
 if python3 tools/moto/server.py "$PWD/.cache/moto-$moto" "$moto" </dev/null >/dev/null &&
   python3 tools/moto/python_environment.py "$PWD/.cache/awscli-$awscli" "awscli==$awscli"; then
-  # Tests may run as whoever owns the project, and this runs as root.
+  # This script runs as root, but tests may run as the project's owner.
   chown --reference=package.json .cache
   chown --recursive --reference=package.json ".cache/moto-$moto"* ".cache/awscli-$awscli"*
 else
-  echo "moto or AWS's command line could not be made: the first test that needs it tries again" >&2
+  echo "could not set up moto or the AWS CLI: the first test that needs it tries again" >&2
 fi
 
-# The programs of the log agent are unpacked and not installed: they would take part in this machine's own logging.
+# The log agent's packages are only unpacked. Installing them would change this host's logging.
 if tools/unpack-log-agent.sh; then
   chown --recursive --reference=package.json .cache/log-agent .cache/log-agent.lock
 else
-  echo "the programs of the log agent could not be unpacked: the first test that needs them tries again" >&2
+  echo "could not unpack the log agent's packages: the first test that needs them tries again" >&2
 fi

@@ -1,4 +1,4 @@
-/** Lists the packages that an installed package can load, where no lockfile says it. */
+/** Lists an installed package's dependencies when no lockfile is available. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -10,9 +10,9 @@ interface Manifest {
 }
 
 /**
- * Every package that a package needs, and those that they need.
- * @param root the folder of the package.
- * @returns name and version of each, in an order that does not depend on where they lie
+ * Lists a package and its transitive dependencies.
+ * @param root the package directory.
+ * @returns `name@version` entries, sorted so that the result does not depend on the install layout.
  */
 export function packagesBelow(root: string): readonly string[] {
   const found = new Map<string, string>();
@@ -28,7 +28,7 @@ export function packagesBelow(root: string): readonly string[] {
   return [...found.values()].sort();
 }
 
-/** As Node looks for it: in each `node_modules` from a folder upwards. */
+/** Resolves a package as Node does, by searching `node_modules` in each ancestor directory. */
 function findPackage(from: string, name: string): string | undefined {
   const found = join(from, 'node_modules', name);
   if (existsSync(join(found, 'package.json'))) return found;

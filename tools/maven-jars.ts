@@ -1,4 +1,4 @@
-/** Fetches jars by Maven, once for all who need them on this machine. */
+/** Downloads jars with Maven into a cache that local processes share. */
 
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -7,29 +7,29 @@ import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 
-/** Some 60 MB from a registry that may be slow. */
+/** Allows for about 60 MB from a slow registry. */
 const MAVEN_MS_MAX = 600_000;
-/** The version in the ring image. */
+/** The same plugin version as in the Cassandra AMI. */
 const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies';
 
 interface JarsOptions {
-  /** What they are, for errors. */
+  /** The product name, for error messages. */
   readonly what: string;
   readonly version: string;
-  /** The file whose dependencies are fetched. */
+  /** The POM whose dependencies are downloaded. */
   readonly pom: string;
-  /** Versions that the file leaves open. */
+  /** Maven properties that supply the POM's versions. */
   readonly properties: Readonly<Record<string, string>>;
-  /** It then holds them all, and nothing else. */
+  /** The destination directory, which will contain only the jars. */
   readonly folder: string;
-  /** Of all jars: over the lines that `sha256sum` gives of them, sorted by name. */
+  /** The expected SHA-256 of the `sha256sum` output for all jars, sorted by name. */
   readonly jarsSha256: string;
   readonly environment: NodeJS.ProcessEnv;
 }
 
 /**
- * Fetches the jars unless they are here. Of any number of processes that fetch at once, one puts them in place, as one step.
- * @throws Error that says what Maven said, or that the jars are others.
+ * Downloads the jars unless they are cached. If processes race, one installs the jars atomically.
+ * @throws Error if Maven fails or the digest does not match.
  */
 export async function fetchJars(options: JarsOptions): Promise<void> {
   const { what, version, folder, jarsSha256 } = options;
@@ -60,7 +60,9 @@ async function copyDependencies(folder: string, { what, pom, properties, environ
   });
 }
 
-/** Moves the jars into place. A complete folder that another process made first stays; an incomplete one is replaced. */
+/**
+ * Moves the jars into place. Keeps a complete directory that another process created, and replaces an incomplete one.
+ */
 async function putInPlace(
   fetched: string,
   { folder, jarsSha256 }: Pick<JarsOptions, 'folder' | 'jarsSha256'>,
@@ -75,7 +77,7 @@ async function putInPlace(
   }
 }
 
-/** Undefined: no such folder. */
+/** Returns undefined if the directory does not exist. */
 async function digestOfJars(folder: string): Promise<string | undefined> {
   const names = await readdir(folder).catch(() => undefined);
   if (names === undefined) return undefined;

@@ -1,10 +1,10 @@
-/** Loaded before every other program of the tools: an older Node cannot parse them, and its error would not say why. */
+/** Checks the Node version before any tool loads. An older Node would fail with an unhelpful syntax error. */
 
 const NODE_MAJOR = 24;
 
 if (Number(process.versions.node.split('.')[0]) < NODE_MAJOR) {
   process.stderr.write(
-    `Node ${process.versions.node} is too old: ${NODE_MAJOR} or later is needed. On Linux, npm ci brings it along.\n`,
+    `Node ${process.versions.node} is too old: ${NODE_MAJOR} or later is needed. On Linux, npm ci installs it.\n`,
   );
   process.exit(1);
 }

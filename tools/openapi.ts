@@ -1,4 +1,6 @@
-/** `npm run openapi`: writes the API documents from the routes; with `--check` it only reports whether they are current. */
+/**
+ * `npm run openapi`: generates the OpenAPI documents from the routes. `--check` only verifies that they are up to date.
+ */
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +11,7 @@ import type { WebheadService } from '../app/webhead/service.ts';
 
 const FOLDER = join(import.meta.dirname, '../docs/openapi');
 
-// Registering the routes uses only these members of the service.
+// Route registration uses only these fields of the service.
 const service = { redirectDomain: 'firefox.com', development: false } as WebheadService;
 const documents = { accounts: openApiDocument(allRoutes(service)), tokenserver: tokenServerDocument() };
 
@@ -19,7 +21,7 @@ for (const [name, document] of Object.entries(documents)) {
   const text = `${JSON.stringify(document, null, 2)}\n`;
   if (process.argv.includes('--check')) {
     const isCurrent = readFileSync(file, 'utf8') === text;
-    console.log(`docs/openapi/${name}.json is ${isCurrent ? 'current' : 'not current: npm run openapi writes it'}`);
+    console.log(`docs/openapi/${name}.json is ${isCurrent ? 'current' : 'out of date: run npm run openapi'}`);
     if (!isCurrent) process.exitCode = 1;
   } else {
     writeFileSync(file, text);

@@ -1,11 +1,11 @@
-/** Building what the browser gets: the script and the style of the pages, each named by its hash. */
+/** Bundles the web pages' script and stylesheet, with content hashes in their file names. */
 
 import './esbuild-without-thread.ts';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { buildSync } from 'esbuild';
 
-/** Writes the script, the style and `manifest.json`, which tells their names, into `folder`. */
+/** Writes the script, the stylesheet and a `manifest.json` with their names into `folder`. */
 export function buildPages({ root, folder }: { root: string; folder: string }): void {
   mkdirSync(folder, { recursive: true });
   const { metafile } = buildSync({
@@ -19,7 +19,7 @@ export function buildPages({ root, folder }: { root: string; folder: string }): 
     minify: true,
     legalComments: 'none',
     entryNames: '[name]-[hash]',
-    // As for the programs of a release: no path, and no setting from elsewhere, may shape the bytes.
+    // For reproducible output, ignore symlink targets and any external tsconfig.json.
     preserveSymlinks: true,
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
     metafile: true,

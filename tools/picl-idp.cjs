@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * The command `picl-idp` as npm links it. Whatever Node somebody has runs this file; the rest needs a newer one, which comes with the package.
- * Installed as a package of others it lies below `node_modules`, where Node takes no TypeScript: there the types are taken away here.
+ * The npm `bin` entry for `picl-idp`. Runs on any Node version and switches to the bundled Node if necessary. Node does
+ * not strip TypeScript types under `node_modules`, so this file does that when installed as a dependency.
  */
 
 const { readFileSync } = require('node:fs');
@@ -16,7 +16,7 @@ const newer = Number(process.versions.node.split('.')[0]) < NODE_MAJOR ? findNew
 if (newer === undefined) runHere();
 else runOn(newer);
 
-/** It is on the PATH when npx runs this command, but not when somebody runs it by its path. */
+/** Finds the bundled Node, which is on the PATH under npx but not when this file is run directly. */
 function findNewerNode() {
   try {
     return require.resolve(`node-${process.platform}-${process.arch}/bin/node`);
@@ -31,9 +31,10 @@ function runOn(node) {
   const { isatty } = require('node:tty');
   const child = spawn(node, [__filename, ...process.argv.slice(2)], { stdio: 'inherit' });
   for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));
-  // A terminal sends SIGINT to both processes, and a second one would interrupt a stopping service. Else only this process gets it.
+  // A terminal sends SIGINT to both processes, and a second signal would interrupt a graceful shutdown. Forward it only
+  // without a TTY.
   process.on('SIGINT', () => void (isatty(0) || child.kill('SIGINT')));
-  // That Node is built for another system: print which version is needed.
+  // The bundled Node cannot run on this system, so print the required version.
   child.on('error', () => require('./node-version.cjs'));
   child.on('exit', (code, signal) => process.exit(code ?? 128 + constants.signals[signal]));
 }
@@ -41,13 +42,13 @@ function runOn(node) {
 function runHere() {
   require('./node-version.cjs');
   withoutExperimentalWarnings();
-  if (__dirname.split(sep).includes('node_modules')) takeTypesAway();
-  // Types are taken away once, not at each call.
+  if (__dirname.split(sep).includes('node_modules')) registerTypeStripping();
+  // Cache the type-stripped code between runs.
   else modules.enableCompileCache(join(root, '.cache/node'));
   import('../operator/picl-idp.ts');
 }
 
-/** We know what we use of Node, and which version of it. */
+/** Suppresses ExperimentalWarning. The project uses those features deliberately, on a pinned Node version. */
 function withoutExperimentalWarnings() {
   const { emitWarning } = process;
   process.emitWarning = (warning, ...rest) => {
@@ -55,7 +56,7 @@ function withoutExperimentalWarnings() {
   };
 }
 
-function takeTypesAway() {
+function registerTypeStripping() {
   const sources = pathToFileURL(root + sep).href;
   modules.registerHooks({
     load: (url, context, nextLoad) => {

@@ -1,9 +1,9 @@
-/** What runs on this machine. */
+/** Lists local processes. */
 
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** The programs that run, each with its parameters. */
+/** Returns the command line of every running process. */
 export function runningCommands(): readonly string[] {
   if (process.platform !== 'linux')
     return execFileSync('ps', ['-A', '-ww', '-o', 'args='], { encoding: 'utf8' }).split('\n');
@@ -13,7 +13,7 @@ export function runningCommands(): readonly string[] {
       try {
         return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ');
       } catch {
-        // It has ended since.
+        // The process has exited.
         return '';
       }
     });

@@ -1,4 +1,7 @@
-/** The bytes of a release: every program of `app/` bundled, the pages, and the units. Nothing here may depend on time, place or commit. */
+/**
+ * Builds a release's contents: the bundled programs of `app/`, the web pages and the systemd units. The output must not
+ * depend on the time, path or commit.
+ */
 
 import './esbuild-without-thread.ts';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -7,7 +10,7 @@ import { buildSync } from 'esbuild';
 import { buildPages } from './pages.ts';
 import { isSourceName } from './source-files.ts';
 
-/** Each process and command, by its name in the release. */
+/** Entry points by their name in the release. */
 const ENTRY_POINTS = {
   webhead: 'app/webhead/main.ts',
   stretcher: 'app/webhead/stretcher/main.ts',
@@ -25,7 +28,7 @@ const ENTRY_POINTS = {
   'picl-idp': 'app/operator/picl-idp.ts',
 } as const;
 
-/** Bundled code of CommonJS packages asks for Node's own modules by `require`. */
+/** Bundled CommonJS packages need `require` to load Node's built-in modules. */
 const BANNER =
   "import { createRequire as createRequireOfRelease } from 'node:module'; const require = createRequireOfRelease(import.meta.url);";
 
@@ -37,11 +40,11 @@ const SET_NAME = '__defProp(target,"name",{value,configurable:!0})';
 const SET_CLASS_NAME = `value<"a"?${SET_NAME}:target`;
 
 /**
- * Writes the content of a release.
- * @param root the project's folder.
- * @param folder an empty one.
- * @param release first characters of the hash of what it is made of.
- * @param nodeVersion the Node that it runs on.
+ * Writes the contents of a release.
+ * @param root the project root.
+ * @param folder an empty output directory.
+ * @param release the release id, a prefix of the hash of its inputs.
+ * @param nodeVersion the Node version that the release runs on.
  */
 export function writeReleaseContent({
   root,
@@ -67,7 +70,7 @@ export function writeReleaseContent({
     target: 'node24',
     format: 'esm',
     write: false,
-    // Identifiers stay, so that stack traces have the names of functions.
+    // Identifiers are not minified, to keep function names in stack traces.
     minifySyntax: true,
     minifyWhitespace: true,
     keepNames: true,
@@ -76,9 +79,9 @@ export function writeReleaseContent({
     define: { RELEASE_CONTENT: JSON.stringify(content) },
     entryNames: '[name]',
     chunkNames: 'chunk-[hash]',
-    // Paths are under the hashes in names: a linked node_modules must not show where it leads to.
+    // Chunk hashes depend on paths, so a symlinked node_modules must not be resolved.
     preserveSymlinks: true,
-    // Instead of whichever tsconfig.json lies around.
+    // Ignore any tsconfig.json on disk.
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
     logLevel: 'error',
   });

@@ -1,4 +1,4 @@
-/** `npm run release`: builds the release of these sources, and does what follows from it. */
+/** `npm run release`: builds a release from the working tree, with subcommands for AMIs. */
 
 import { readdirSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -10,9 +10,9 @@ import { buildRelease } from './release.ts';
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
 const program = new Command('npm run release --')
-  .description('Builds the release of these sources into dist/, unless it is built, and prints its folder.')
-  .option('--json', 'answer for programs', false)
-  .showHelpAfterError('(npm run release -- --help lists what it can do)')
+  .description('Builds a release into dist/, unless it is up to date, and prints its folder.')
+  .option('--json', 'print JSON', false)
+  .showHelpAfterError('(run npm run release -- --help for usage)')
   .action(({ json }: { json: boolean }) => {
     const { folder, id, contentHash } = buildRelease({ root, releases: join(root, 'dist') });
     const bytes = bytesBelow(folder);

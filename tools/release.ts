@@ -1,4 +1,6 @@
-/** Releases: all of `app/` in one folder that is named by the hash of what it is made of. Found again, or built whole. */
+/**
+ * Builds and caches releases. A release is all of `app/`, bundled into a directory named after the hash of its inputs.
+ */
 
 import {
   chmodSync,
@@ -21,24 +23,24 @@ import { isInstalled } from './user-folders.ts';
 
 const ID_CHARACTERS = 12;
 const RELEASES_KEPT = 3;
-/** No build takes so long: a temporary folder that is older belongs to a process that was killed. */
+/** No build takes this long, so an older temporary directory was left by a killed process. */
 const LEFT_OVER_MS_MIN = 3_600_000;
-/** A file that is not hashed with the content: many commits have the same content. */
+/** The file that records the commit. It is not hashed, because many commits produce the same release. */
 const COMMIT_LABEL = 'commit';
 
 export interface Release {
   readonly folder: string;
-  /** First characters of the hash. */
+  /** A prefix of `contentHash`. */
   readonly id: string;
-  /** Hash of everything that decides the release's bytes: 64 hexadecimal digits. */
+  /** The SHA-256 hex digest of the release inputs. */
   readonly contentHash: string;
 }
 
 /**
- * Builds a release, or finds it built. Equal sources give equal bytes on every machine and path, but for the label `commit`.
- * Any number of processes may build at once: each folder appears whole or not at all.
- * @param root the project's folder.
- * @param releases where releases are kept; older ones than the last few are removed, but for those that something runs from.
+ * Builds a release unless it is cached. The output is reproducible on any host and path, except for the `commit` file.
+ * Concurrent builds are safe, because each release directory appears atomically.
+ * @param root the project root.
+ * @param releases the cache directory. Only the newest few releases and those in use are kept.
  */
 export function buildRelease({ root, releases }: { root: string; releases: string }): Release {
   const contentHash = hashReleaseInputs(root);
@@ -48,7 +50,7 @@ export function buildRelease({ root, releases }: { root: string; releases: strin
     mkdirSync(releases, { recursive: true });
     const building = mkdtempSync(join(releases, 'building-'));
     writeReleaseContent({ root, folder: building, release: id, ...readPackage(root) });
-    // Temporary folders are their maker's alone; a release is read by each role's own user.
+    // `mkdtemp` creates a private directory, but each role's system user must be able to read the release.
     chmodSync(building, 0o755);
     putInPlace(building, folder);
   }
@@ -57,7 +59,7 @@ export function buildRelease({ root, releases }: { root: string; releases: strin
   return { folder, id, contentHash };
 }
 
-/** What a build writes last; folders get their name only after it. */
+/** A build writes `release.json` last, just before it renames the directory into place. */
 function isWhole(folder: string): boolean {
   return existsSync(join(folder, 'release.json'));
 }
@@ -69,7 +71,7 @@ function putInPlace(building: string, folder: string): void {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code !== 'ENOTEMPTY' && code !== 'EEXIST') throw error;
-    // Another process was first, and equal inputs gave equal bytes.
+    // A concurrent build finished first, with identical output.
     rmSync(building, { recursive: true });
   }
 }
@@ -80,7 +82,7 @@ function discard(folder: string): void {
   try {
     renameSync(folder, removed);
   } catch (error) {
-    // Another process removes it.
+    // Another process is already removing it.
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   }
   rmSync(removed, { recursive: true, force: true });
@@ -95,19 +97,21 @@ function labelCommit(folder: string, commit: string): void {
   rmSync(labelling, { recursive: true });
 }
 
-/** The commit that the sources are at; a release that is built from an archive has none, and an installed package lies in others' repositories. */
+/**
+ * Returns HEAD, or `unknown` for a source archive or an installed package, which may be inside an unrelated repository.
+ */
 function commitOf(root: string): string {
   return (isInstalled(root) ? undefined : tryGit(root, 'rev-parse', 'HEAD')) ?? 'unknown';
 }
 
-/** A service starts its processes again from the release that it began with, however many were built since. */
+/** A running service restarts its child processes from its original release, so that release must be kept. */
 function isInUse(name: string, commands: readonly string[]): boolean {
   return commands.some((command) => command.includes(`${name}/`));
 }
 
 function removeOldReleases(releases: string, current: string): void {
   const found = readdirSync(releases)
-    // Undefined: another process removed it since.
+    // Another process may have removed the entry in the meantime.
     .map((name) => ({ name, changedAt: statSync(join(releases, name), { throwIfNoEntry: false })?.mtimeMs ?? 0 }))
     .sort((left, right) => right.changedAt - left.changedAt);
   const others = found.filter(({ name }) => name.startsWith('release-') && name !== basename(current));

@@ -1,14 +1,14 @@
-/** What a program says when the environments are wrong: what is wrong with them, and nothing else. */
+/** Prints environment configuration errors without a stack trace. */
 
 import { NotBaked } from '../lib/machine/not-baked.ts';
 import { EnvironmentsWrong } from '../regions/environments.ts';
 
-/** The templates could not be synthesized; the reason was printed already. */
+/** Synthesis failed. The cause has already been printed. */
 export class SynthesisFailed extends Error {
   override readonly name = 'SynthesisFailed';
 }
 
-/** Runs what reads the environments. Where they are wrong, standard error has every fault, and the process will exit with 1. */
+/** Runs `run`. On a configuration or synthesis error, prints the message to stderr and sets exit code 1. */
 export async function reportFaults(run: () => unknown): Promise<void> {
   try {
     await run();

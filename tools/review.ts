@@ -1,4 +1,4 @@
-/** `npm run review`: what a change of the topology does on AWS, in words, for whoever approves it. */
+/** `npm run review`: describes the effect of an infrastructure change on AWS, for the reviewer. */
 
 import { Command } from 'commander';
 import { BaseRefused } from './guard/base.ts';
@@ -12,17 +12,17 @@ const EXIT_NOT_COMPARED = 2;
 
 new Command('npm run review --')
   .description(
-    'Says what the change since an older commit does on AWS, as Markdown: what AWS refuses, what is lost, which machines start anew with which settings, who may do what, what it costs, and how to deploy it. Asks no account. Exit code 0 whatever it says, 2 when nothing was compared.',
+    'Describes the effect of the changes since a base commit, as Markdown: changes that AWS rejects, data loss, replaced instances, settings, permissions, cost and deploy steps. Does not call AWS. Exits with code 0 regardless of the findings, or 2 if the comparison could not run.',
   )
-  .argument('[base]', 'the commit to compare with (default: where this branch left main)')
-  .option('--json', 'answer for programs', false)
-  .showHelpAfterError('(npm run review -- --help lists what it can do)')
+  .argument('[base]', 'the commit to compare with (default: the merge base with main)')
+  .option('--json', 'print JSON', false)
+  .showHelpAfterError('(run npm run review -- --help for usage)')
   .action((base: string | undefined, { json }: { json: boolean }) => {
     try {
       process.stdout.write(review(base, json));
     } catch (error) {
       if (!(error instanceof BaseRefused || error instanceof SynthesisFailed)) throw error;
-      // The same fault as of the guard, whose base is an option.
+      // The message is shared with the guard, where the base is the `--base` option.
       console.error(`review: ${error.message.replace(/^--base/, 'base')}`);
       process.exitCode = EXIT_NOT_COMPARED;
     }

@@ -1,4 +1,4 @@
-/** `npm run snapshots`: writes what reviewers read of templates and settings, after a change that is meant. */
+/** `npm run snapshots`: updates the template and settings snapshots after an intended change. */
 
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

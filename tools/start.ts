@@ -1,15 +1,15 @@
-/** `npm start`, and `picl-idp start` from sources: builds the release of these sources, unless it is built, and runs the box from it. */
+/** `npm start` and `picl-idp start`: builds a release if necessary, then runs the box from it. */
 
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
-// Checked here too, for those who start this file without npm.
+// Check again, in case this file is run without npm.
 createRequire(import.meta.url)('./node-version.cjs');
 const startedAt = Date.now() - Math.round(performance.now());
 
-/** `EX_CONFIG`, as the box exits for an error that a restart does not fix. */
+/** `EX_CONFIG`, which the box also uses for errors that a restart cannot fix. */
 const EXIT_CONFIG = 78;
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const asked = process.argv.slice(2);
@@ -23,11 +23,11 @@ process.execve?.(process.execPath, [process.execPath, ...parameters], {
   ...process.env,
   ...(jars !== undefined && asked.length === 0 ? { BOX_CASSANDRA_JARS: jars } : {}),
   BOX_STARTED_AT: String(startedAt),
-  // From the second start on, no process compiles what another one has.
+  // All processes share one compile cache, which speeds up later starts.
   NODE_COMPILE_CACHE: join(cache, 'node'),
 });
 
-/** The box validates its options; only those that need Cassandra's jars are read here. */
+/** Whether Cassandra is requested without a path to its jars. The box validates all other options. */
 function lacksJars(): boolean {
   if (asked.length === 0) return process.env['BOX_STORE'] === 'cassandra' && !process.env['BOX_CASSANDRA_JARS'];
   const { values } = parseArgs({
@@ -48,15 +48,15 @@ function buildOrExit(): ReturnType<typeof buildForStart> {
   }
 }
 
-/** Ends the process when this machine cannot run Cassandra. */
+/** Downloads the Cassandra jars. Exits if this host cannot run Cassandra. */
 async function fetchJars(): Promise<string> {
   const { fetchCassandra, hasCassandra, missingForCassandra } = await import('./cassandra/jars.ts');
   const missing = missingForCassandra({ root });
   if (missing.length > 0) {
-    process.stderr.write(`--store cassandra needs what this machine lacks: ${missing.join('; ')}\n`);
+    process.stderr.write(`--store cassandra has missing prerequisites: ${missing.join('; ')}\n`);
     process.exit(1);
   }
-  if (!hasCassandra({ root })) process.stderr.write('Maven fetches Cassandra, 66 MB, this once ...\n');
+  if (!hasCassandra({ root })) process.stderr.write('Downloading Cassandra with Maven (66 MB, first run only) ...\n');
   try {
     return await fetchCassandra({ root });
   } catch (error) {

@@ -1,4 +1,4 @@
-/** `npm run synth`: writes the assembly of every environment, checked by every rule, and says what is in it. */
+/** `npm run synth`: synthesizes and validates the cloud assembly of all environments, then prints a summary. */
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { AssemblyInUse, replaceAssembly } from './assembly-folder.ts';
 const root = join(import.meta.dirname, '..');
 
 const settingsSchema = z.object({ app: z.string(), context: z.record(z.string(), z.unknown()) });
-/** What the CDK keeps of an acknowledgement: reasons by the id of the finding. */
+/** The CDK metadata type for acknowledged findings. Its data maps each finding id to a reason. */
 const ACKNOWLEDGED = 'aws:cdk:acknowledged-rules';
 const metadataSchema = z.record(
   z.string(),
@@ -24,10 +24,12 @@ const metadataSchema = z.record(
 );
 
 new Command('npm run synth --')
-  .description('Writes the templates of all environments, without an account, credentials or network, and checks them.')
-  .option('--output <folder>', 'where to write them; an assembly that is there is replaced', assemblyFolder, 'cdk.out')
-  .option('--acknowledged', 'list the findings that we accept, each with its reason', false)
-  .showHelpAfterError('(npm run synth -- --help lists what it can do)')
+  .description(
+    'Synthesizes and validates the templates of all environments. Needs no AWS account, credentials or network.',
+  )
+  .option('--output <folder>', 'the output folder; an existing assembly is replaced', assemblyFolder, 'cdk.out')
+  .option('--acknowledged', 'list the acknowledged findings with their reasons', false)
+  .showHelpAfterError('(run npm run synth -- --help for usage)')
   .action(({ output, acknowledged }: { output: string; acknowledged: boolean }) => {
     if (!writeAssembly(output)) return;
     const lines = acknowledged ? acknowledgedFindings(output) : counts(readAssembly(output));
@@ -35,14 +37,14 @@ new Command('npm run synth --')
   })
   .parse();
 
-/** @throws InvalidArgumentError when the folder holds other files: synthesis would delete them */
+/** @throws InvalidArgumentError if the folder contains other files, which synthesis would delete. */
 function assemblyFolder(folder: string): string {
   const isFree = !existsSync(folder) || existsSync(join(folder, 'manifest.json')) || readdirSync(folder).length === 0;
-  if (!isFree) throw new InvalidArgumentError('Allowed: a folder that is not there, is empty or holds an assembly.');
+  if (!isFree) throw new InvalidArgumentError('Allowed: a folder that is new, is empty or contains an assembly.');
   return folder;
 }
 
-/** @returns whether it is there; else the exit code is set, and standard error says why */
+/** @returns whether synthesis succeeded. On failure, sets the exit code and prints the cause to stderr. */
 function writeAssembly(output: string): boolean {
   try {
     return replaceAssembly(output, (folder) => {
@@ -58,8 +60,8 @@ function writeAssembly(output: string): boolean {
 }
 
 /**
- * Runs the app of `cdk.json` as the CDK's command line runs it, which would take longer to start than the app does to end.
- * @returns the exit code; on findings, standard error says which.
+ * Runs the app from `cdk.json` directly, because starting the CDK CLI takes longer than the synthesis itself.
+ * @returns the exit code. Findings are printed to stderr.
  */
 function runApp(output: string): number {
   const { app, context } = settingsSchema.parse(JSON.parse(readFileSync(join(root, 'cdk.json'), 'utf8')));
@@ -77,7 +79,7 @@ function runApp(output: string): number {
   return status ?? 1;
 }
 
-/** Each environment with its stacks, and how many resources each of them has. */
+/** Formats the resource counts by environment and stack. */
 function counts(stacks: readonly AssembledStack[]): readonly string[] {
   const width = Math.max(...stacks.map(({ name }) => name.length)) + 2;
   const line = (name: string, resources: number) => `${name.padEnd(width)}${String(resources).padStart(5)}`;
@@ -96,7 +98,7 @@ function resourcesIn({ template }: AssembledStack): number {
   return Object.keys(template.Resources).length;
 }
 
-/** Each rule with its reasons, and below each where it was given; a place that many regions and environments have stands there once. */
+/** Lists each acknowledged rule and reason with its construct paths, merged across regions and environments. */
 function acknowledgedFindings(output: string): readonly string[] {
   const findings = readdirSync(output)
     .filter((file) => file.endsWith('.metadata.json'))
@@ -121,7 +123,7 @@ function acknowledgementsIn(metadata: string) {
   );
 }
 
-/** `Annotation::AwsSolutions-IAM5[Resource::…]` names a resource as well, of which one rule may find many. */
+/** Extracts the rule name from a finding id such as `Annotation::AwsSolutions-IAM5[Resource::…]`. */
 function ruleOf(id: string): string {
   return id.replace(/^.*?::/, '').replace(/\[.*$/, '');
 }

@@ -1,4 +1,7 @@
-/** The lanes of the tests, by what a file needs of the machine. The end of its name says which: `box.system.test.ts`. */
+/**
+ * Groups test files into lanes by their host requirements. The file suffix selects the lane, as in
+ * `box.system.test.ts`.
+ */
 
 import { availableParallelism, totalmem } from 'node:os';
 
@@ -6,42 +9,42 @@ export type Lane = 'plain' | 'system' | 'ring' | 'rehearsal' | 'drill';
 
 interface LaneDescription {
   readonly command: string;
-  /** Of the files' paths, as Jest's `testMatch` takes them. */
+  /** Globs for Jest's `testMatch`. */
   readonly files: readonly string[];
-  /** Files that run at once, as Jest's `maxWorkers` takes them. */
+  /** The value for Jest's `maxWorkers`. */
   readonly workers: string;
 }
 
-/** What a machine of 12 GiB says that it has. */
+/** A 12 GiB host reports at least this much memory. */
 const TWO_RINGS_BYTES = 11 * 2 ** 30;
 const NAMED = ['system', 'ring', 'rehearsal', 'drill'] as const;
 
 export const LANES: Readonly<Record<Lane, LaneDescription>> = {
-  /** Nothing but what `npm ci` installs. */
+  /** Needs only `npm ci`. */
   plain: {
     command: 'npm test',
     files: ['**/*.test.ts', ...NAMED.map((lane) => `!**/*.${lane}.test.ts`)],
     // A third of these tests' time is spent waiting for disks, timers and child processes.
     workers: String(availableParallelism() + 1),
   },
-  /** Root, browsers, Python, Java, Maven, and what else `tools/install-test-packages.sh` installs. */
+  /** Needs root, browsers, Python, Java, Maven and the other packages from `tools/install-test-packages.sh`. */
   system: { command: 'npm run test:system', files: ['**/*.system.test.ts'], workers: '100%' },
   /**
-   * Java, Maven, root, and 8 GiB of memory for a ring of six Cassandra nodes, which one file has at a time. With more memory, files that need a small
-   * ring of their own run beside it.
+   * Needs Java, Maven, root and 8 GiB of memory for a six-node Cassandra cluster, which files use one at a time. With
+   * more memory, files that start their own small cluster run in parallel.
    */
   ring: {
     command: 'npm run test:ring',
     files: ['**/*.ring.test.ts'],
     workers: totalmem() < TWO_RINGS_BYTES ? '1' : '2',
   },
-  /** Root, 12 GiB of memory, and what `npm run rehearse` needs. A rehearsal has the whole machine. */
+  /** Needs root, 12 GiB of memory and the prerequisites of `npm run rehearse`. A rehearsal uses the entire host. */
   rehearsal: { command: 'npm run test:rehearsal', files: ['**/*.rehearsal.test.ts'], workers: '1' },
-  /** As a rehearsal: operators' long commands on its ring, and a rehearsal that starts twice. */
+  /** Same requirements as `rehearsal`. Covers long-running Cassandra operations and starting a rehearsal twice. */
   drill: { command: 'npm run test:drill', files: ['**/*.drill.test.ts'], workers: '1' },
 };
 
-/** The lane of a file of tests. */
+/** Returns a test file's lane. */
 export function laneOf(path: string): Lane {
   return NAMED.find((lane) => path.endsWith(`.${lane}.test.ts`)) ?? 'plain';
 }

@@ -1,4 +1,7 @@
-/** `npm test`, `npm run test:system`, `npm run test:ring`: a lane of the tests, what is named of it, or files that are named with their lane. */
+/**
+ * Runs Jest for `npm test` and `npm run test:LANE`. Only files in that lane run, unless a pattern includes a lane
+ * suffix.
+ */
 
 import './esbuild-without-thread.ts';
 import { resolve } from 'node:path';
@@ -9,11 +12,11 @@ const LEFT_OPEN_MS_MAX = 5000;
 
 const [lane, ...parameters] = process.argv.slice(2) as [Lane, ...string[]];
 
-// Tests start hundreds of programs, which spend half of their start on compiling what the one before had compiled.
+// Tests spawn hundreds of processes, which would otherwise spend half of their startup time recompiling the same code.
 process.env['NODE_COMPILE_CACHE'] ??= resolve('.build/compile-cache');
 
 const { _: patterns, runTestsByPath, maxWorkers, runInBand } = await buildArgv(parameters);
-// Whoever names a folder does not ask for a ring of six nodes, because one of its files needs one.
+// A directory pattern must not pull in other lanes, which may need a six-node Cassandra cluster.
 const namesLane = patterns.some((pattern) => /\.(system|ring|rehearsal|drill)\b/.test(String(pattern)));
 if (!namesLane && runTestsByPath !== true) {
   parameters.push(...LANES[lane].files.map((glob) => `--testMatch=${glob}`));
@@ -21,9 +24,9 @@ if (!namesLane && runTestsByPath !== true) {
 if (maxWorkers === undefined && runInBand !== true) parameters.push(`--maxWorkers=${LANES[lane].workers}`);
 await run(parameters);
 
-// A handle that a test left open must not keep the run from ending with its result.
+// A handle leaked by a test must not stop the run from exiting with its result.
 setTimeout(() => {
   const open = process.getActiveResourcesInfo().join(', ');
-  process.stderr.write(`tests left open, and this run ends in spite of it: ${open}\n`);
+  process.stderr.write(`exiting although tests left handles open: ${open}\n`);
   process.exit();
 }, LEFT_OPEN_MS_MAX).unref();

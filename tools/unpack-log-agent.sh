@@ -1,20 +1,20 @@
 #!/usr/bin/env bash
-# Unpacks what tests of the log agent run, from packages of Debian or its kin, into .cache/log-agent. Nothing is installed: rsyslog would begin
-# to write this machine's own logs, and AppArmor to confine its programs. For whoever may write there; no root is needed.
+# Unpacks the Debian packages for the log agent tests into .cache/log-agent. Does not need root.
+# They are not installed, because rsyslog would start writing this host's logs and AppArmor would confine its programs.
 set -euo pipefail
 
 packages=(
   rsyslog # the agent itself
-  rsyslog-relp # its way of sending
-  librelp0 libestr0 libfastjson4 liblognorm5 # what these two load
-  apparmor # reads the rule that the image brings
-  systemd-journal-remote libmicrohttpd12 # writes a journal to read
+  rsyslog-relp # the RELP transport
+  librelp0 libestr0 libfastjson4 liblognorm5 # their shared libraries
+  apparmor # parses the AMI's AppArmor rule
+  systemd-journal-remote libmicrohttpd12 # creates journal files for the tests
 )
 
 cd "$(dirname "$0")/.."
 folder=$PWD/.cache/log-agent
 mkdir -p .cache
-# Tests that need it at once wait for the first.
+# Concurrent callers wait for the first one.
 exec 9>"$folder.lock"
 flock 9
 if [ -d "$folder" ]; then exit 0; fi
@@ -24,12 +24,12 @@ trap 'rm -rf "$new"' EXIT
 mkdir "$new/packages" "$new/root"
 cd "$new/packages"
 for package in "${packages[@]}"; do
-  # As whoever runs this: apt's own user for downloads may not write here.
+  # Download as the current user, because apt's sandbox user cannot write here.
   apt-get download --quiet --quiet --option APT::Sandbox::User="$(id --user --name)" "$package" ||
-    echo "no package $package here: apt-get update may help" >&2
+    echo "package $package is not available: apt-get update may help" >&2
 done
 for package in *.deb; do dpkg-deb --extract "$package" "$new/root"; done
-# Newer systems have all programs below /usr, and so has the folder.
+# Merge /lib and /sbin into /usr, as newer systems do.
 for part in lib sbin; do
   if [ -d "$new/root/$part" ]; then
     cp --archive "$new/root/$part/." "$new/root/usr/$part"

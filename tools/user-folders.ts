@@ -1,27 +1,27 @@
-/** Folders for caches and releases of programs that run from these sources. */
+/** Locates the cache and release directories for a checkout or an installed package. */
 
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 
 /**
- * Whether the sources are a package that somebody installed: then they have no lockfile and no repository, may belong to another user, and go
- * with the next install.
+ * Whether the project is installed as an npm package. It then has no lockfile or repository, may be owned by another
+ * user, and is replaced by the next install.
  */
 export function isInstalled(root: string): boolean {
   return /[\\/]node_modules[\\/]/.test(root);
 }
 
-/** @param root the project's folder. */
+/** @param root the project root. */
 export function cacheFolder(root: string): string {
   return isInstalled(root) ? join(cacheOfUser(), 'picl-idp') : join(root, '.cache');
 }
 
-/** @param root the project's folder. */
+/** @param root the project root. */
 export function releasesFolder(root: string): string {
   return isInstalled(root) ? join(cacheFolder(root), 'releases') : join(root, 'dist');
 }
 
-/** @see XDG Base Directory Specification: a path that is not absolute is to be ignored */
+/** Returns the user's cache directory. The XDG Base Directory Specification requires ignoring a relative path. */
 export function cacheOfUser(): string {
   const { XDG_CACHE_HOME: folder = '' } = process.env;
   return isAbsolute(folder) ? folder : join(homedir(), '.cache');

@@ -1,35 +1,35 @@
-/** The assumed traffic, which is on a bill and in no template. All figures are rough: correct them when you know better. */
+/** Traffic assumptions for usage-based charges. All are rough estimates; replace them with your own measurements. */
 
 import { SECONDS_A_MONTH } from './prices.ts';
 
-/** Averages over a month, of all requests: most are polls of a few hundred bytes. */
+/** Monthly average over all requests. Most are polls of a few hundred bytes. */
 export const REQUESTS_PER_SECOND_PER_WEBHEAD = 3;
 export const REQUESTS_PER_SECOND_OF_A_BOX = 0.1;
 
 const ANSWER_KB = 2;
-/** From zone to zone: a request from its balancer to its webhead, on to a keysigner or a dbwriter, and to two replicas more. */
+/** Cross-AZ traffic per request: load balancer to webhead, to keysigner or dbwriter, and to two more replicas. */
 const BETWEEN_ZONES_KB = 8;
 /** Each service that handles a request logs a line. */
 const LOGS_KB = 1.5;
-/** Rows replicated to the other region, averaged over requests that write and those that do not. */
+/** Cross-region replication per request, averaged over reads and writes. */
 const REPLICATED_KB = 0.2;
 /** Push callbacks, which go to servers on the internet. */
 const CALLBACKS_KB = 0.2;
-/** A device polls some ten times for each certificate that it asks for. */
+/** A device polls about ten times per certificate request. */
 const SIGNATURES_PER_REQUEST = 0.1;
-/** Size of archived logs, which are compressed, as a share of their plain size. */
+/** Compression ratio of archived logs (compressed size / original size). */
 const PACKED_LOGS_SHARE = 0.1;
 const MONTHS_OF_LOGS_KEPT = 12;
-/** Sign-ups and forgotten passwords. */
+/** Sign-ups and password resets. */
 const MAILS_PER_REQUEST = 0.001;
 const NAME_QUERIES_PER_REQUEST = 0.1;
-/** Each account's first hundred gigabytes to the internet a month are free. */
+/** Monthly free tier for data transfer to the internet, per account. */
 const FREE_INTERNET_GB = 100;
 const KB_IN_GB = 1_000_000;
 
-/** A backup of a volume holds what is in use, and some days of changes. */
+/** Backup size as a fraction of volume size: the used blocks plus a few days of changes. */
 export const BACKED_UP_SHARE = 0.5;
-/** The image of a machine, as stored. */
+/** Snapshot size of one AMI. */
 export const IMAGE_GB = 8;
 export const CONNECTIONS_PER_CAPACITY_UNIT = 25;
 
@@ -45,11 +45,11 @@ export interface Traffic {
   readonly millionMails: number;
   readonly millionSignatures: number;
   readonly millionNameQueries: number;
-  /** Traffic of a balancer that every request passes. */
+  /** Data processed by a load balancer that handles every request. */
   readonly gbAnHour: number;
 }
 
-/** A month of traffic at an average rate. */
+/** Estimates a month of traffic from an average request rate. */
 export function trafficOf(requestsPerSecond: number): Traffic {
   const requests = requestsPerSecond * SECONDS_A_MONTH;
   const gigabytes = (kilobytesEach: number) => (requests * kilobytesEach) / KB_IN_GB;

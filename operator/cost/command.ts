@@ -1,4 +1,4 @@
-/** `picl-idp cost`: what an environment costs a month. */
+/** Defines `picl-idp cost`, which estimates an environment's monthly cost. */
 
 import { Command, InvalidArgumentError } from 'commander';
 import { jsonOption } from '../../app/operator/options.ts';
@@ -9,14 +9,14 @@ const REQUESTS_PER_SECOND_MAX = 1_000_000;
 
 export function costCommand(): Command {
   return new Command('cost')
-    .description('Prices a month of an environment from its templates, biggest items first. Does not call AWS.')
+    .description("Estimates an environment's monthly cost from its templates, largest items first. Does not call AWS.")
     .argument('<environment>', 'for example prod')
-    .option('--requests-per-second <number>', 'average of the whole environment, instead of what is assumed', readRate)
+    .option('--requests-per-second <number>', 'override the assumed average request rate, across all regions', readRate)
     .addOption(assemblyOption())
     .addOption(jsonOption())
-    .addHelpText('after', '\nExit code 1 when the templates hold a type of resource that no price is known for.')
+    .addHelpText('after', '\nExits with code 1 if the templates contain a resource type with no known price.')
     .action(async (environment: string, options: CostOptions) => {
-      // Loaded only when run, so that the help of all commands comes at once.
+      // Imported lazily to keep `--help` fast.
       const { printCost } = await import('./print-cost.ts');
       process.exitCode = printCost(environment, options, console);
     });

@@ -1,19 +1,34 @@
-/** A line of a bill: a quantity at a price. */
+/** Line items of a cost estimate: a quantity and a unit price. */
 
 import { HOURS_A_MONTH, type Price } from './prices.ts';
 
 export interface CostLine {
-  /** What it belongs to, for example `ring nodes`. */
+  /** The category, for example `webheads`. Appears unchanged in `--json` output. */
   readonly group: string;
   readonly what: string;
-  /** In the price's unit; for an hourly price, how many run all month. */
+  /** In the price's unit. For an hourly price, the number of resources that run all month. */
   readonly quantity: number;
   readonly price: Price;
-  /** The quantity follows from the assumed traffic, not from a template. */
+  /** Set if the quantity comes from the traffic assumptions rather than from a template. */
   readonly assumed?: true;
 }
 
-/** Dollars a month. */
+/** Display names for groups. Scripts read the group values in `--json` output, so those cannot change. */
+const GROUP_TITLES: Readonly<Record<string, string>> = {
+  'endpoints of AWS services': 'VPC endpoints',
+  'machine images': 'AMIs',
+  'names and health checks': 'Route 53',
+  'ring nodes': 'Cassandra nodes',
+  'search for logs': 'OpenSearch',
+  'the machine': 'box instance',
+  'ways to the internet': 'NAT gateways and Elastic IPs',
+};
+
+export function groupTitle(group: string): string {
+  return GROUP_TITLES[group] ?? group;
+}
+
+/** Returns the monthly cost in dollars. */
 export function dollarsOf({ quantity, price }: CostLine): number {
   return quantity * price.dollars * (price.per === 'hour' ? HOURS_A_MONTH : 1);
 }

@@ -1,12 +1,12 @@
-/** What machines cost: themselves, their disks, their metrics, their public addresses. */
+/** Prices EC2 instances, including their root volumes, metrics and public IP addresses. */
 
 import { type MachineGroup, machinesRunning } from '../machines.ts';
 import type { CostLine } from './lines.ts';
 import { MACHINES, PRICES, UNKNOWN_PRICE } from './prices.ts';
 
 /**
- * Metrics that log routers make all month: for each ring node its volume, its certificates and whether it is well; for each router the lines
- * that were refused, and how long lines wait for the search and for the archive. Others are there only while something is wrong.
+ * Custom metrics that log routers publish continuously, per instance. Cassandra node: volume usage, certificate expiry
+ * and health. Log router: rejected lines, OpenSearch lag and archive lag. Other metrics exist only during failures.
  */
 const METRICS_OF_ROLE: Readonly<Record<string, number>> = { 'ring-node': 3, 'log-router': 3 };
 
@@ -22,7 +22,7 @@ const GROUP_OF_ROLE: Readonly<Record<string, string>> = {
   box: 'the machine',
 };
 
-/** The group of lines that a role's machines and volumes belong to. */
+/** Returns the cost category for a role's instances and volumes. */
 export function groupOfRole(role: string): string {
   return GROUP_OF_ROLE[role] ?? role;
 }
@@ -35,12 +35,12 @@ export function machineLines(group: MachineGroup): readonly CostLine[] {
   const disks = diskGiB.reduce((sum, gib) => sum + gib, 0);
   return [
     { group: head, what: instanceType, quantity, price },
-    { group: head, what: 'disks of machines', quantity: quantity * disks, price: PRICES.gp3 },
-    ...(monitored ? [{ group: head, what: 'metrics every minute', quantity, price: PRICES.detailedMonitoring }] : []),
-    ...(publicAddress ? [{ group: head, what: 'public address', quantity, price: PRICES.publicAddress }] : []),
+    { group: head, what: 'root volumes', quantity: quantity * disks, price: PRICES.gp3 },
+    ...(monitored ? [{ group: head, what: 'detailed monitoring', quantity, price: PRICES.detailedMonitoring }] : []),
+    ...(publicAddress ? [{ group: head, what: 'public IP address', quantity, price: PRICES.publicAddress }] : []),
     {
       group: 'monitoring',
-      what: 'metric from log lines',
+      what: 'custom metric',
       quantity: quantity * (METRICS_OF_ROLE[role] ?? 0),
       price: PRICES.metric,
     },

@@ -1,4 +1,4 @@
-/** A month's price of an environment, from its templates, the price table and the assumed traffic. */
+/** Estimates an environment's monthly cost from its templates, the price table and the traffic assumptions. */
 
 import { type AssembledStack, resourcesOf, type StackResource, tagOf } from '../assembly.ts';
 import { type MachineGroup, machineGroups } from '../machines.ts';
@@ -16,19 +16,19 @@ import { FREE, NOT_PRICED, PRICED } from './resource-lines.ts';
 interface CostGroup {
   readonly group: string;
   readonly dollarsAMonth: number;
-  /** Biggest first. */
+  /** Most expensive first. */
   readonly lines: readonly CostLine[];
 }
 
 export interface EnvironmentCost {
   readonly dollarsAMonth: number;
-  /** Biggest first. */
+  /** Most expensive first. */
   readonly groups: readonly CostGroup[];
-  /** The average over a month that the assumed lines follow from. */
+  /** The average request rate behind the usage-based lines. */
   readonly requestsPerSecond: number;
-  /** Types without a line, with the reason. */
+  /** Resource types that are deliberately left out, with the reason. */
   readonly notPriced: readonly { readonly type: string; readonly count: number; readonly reason: string }[];
-  /** Types of resources and of machines that the tables do not know: the total lacks them. */
+  /** Resource and instance types with no known price. The total excludes them. */
   readonly unknown: readonly { readonly type: string; readonly count: number }[];
 }
 
@@ -38,8 +38,8 @@ const TRAFFIC = 'traffic';
 const BACKUP_TAG = 'picl-idp:backup';
 
 /**
- * @param stacks of one environment.
- * @param options `requestsPerSecond` instead of the assumed average of the whole environment.
+ * @param stacks the stacks of one environment.
+ * @param options `requestsPerSecond` overrides the assumed average request rate across all regions.
  */
 export function priceEnvironment(
   stacks: readonly AssembledStack[],
@@ -78,7 +78,10 @@ function assumedRequests(webheads: readonly MachineGroup[]): number {
   return webheads.reduce((sum, { machinesMin }) => sum + machinesMin * REQUESTS_PER_SECOND_PER_WEBHEAD, 0);
 }
 
-/** The public zone is the operator's own, and older than the templates, which know it by its id. */
+/**
+ * The operator creates the public hosted zone outside the templates, so it is counted from the records that refer to
+ * it.
+ */
 function publicZoneLines(resources: readonly StackResource[]): readonly CostLine[] {
   const records = resources.filter(({ resource }) => resource.Type === 'AWS::Route53::RecordSet');
   const ids = records
@@ -101,7 +104,7 @@ function trafficLines(
     price,
     assumed: true,
   });
-  // The logs of all regions but the primary one pass to it, and each write passes to every other region.
+  // Secondary regions send their logs to the primary region, and each write is replicated to every other region.
   const betweenRegionsGb =
     (traffic.logsGb * (servingRegions - 1)) / servingRegions + traffic.replicatedGb * (servingRegions - 1);
   return [
@@ -112,15 +115,13 @@ function trafficLines(
       ? [line('through NAT gateways', traffic.callbacksGb, PRICES.natTraffic)]
       : []),
     ...(types.has('AWS::SES::ConfigurationSet') ? [line('mails', traffic.millionMails, PRICES.mails)] : []),
-    ...(resources.some(isSigningKey) ? [line('signatures by KMS', traffic.millionSignatures, PRICES.signatures)] : []),
-    line('queries of names', traffic.millionNameQueries, PRICES.latencyQueries),
-    ...(types.has('AWS::S3::Bucket')
-      ? [line('archive of the logs', traffic.packedLogsKeptGb, PRICES.objectStore)]
-      : []),
+    ...(resources.some(isSigningKey) ? [line('KMS signatures', traffic.millionSignatures, PRICES.signatures)] : []),
+    line('DNS queries', traffic.millionNameQueries, PRICES.latencyQueries),
+    ...(types.has('AWS::S3::Bucket') ? [line('log archive', traffic.packedLogsKeptGb, PRICES.objectStore)] : []),
   ];
 }
 
-/** Without a key of KMS, keysigners sign with keys in their own memory, which cost nothing. */
+/** Without a KMS signing key, keysigners sign in memory at no charge. */
 function isSigningKey({ resource }: StackResource): boolean {
   return resource.Type === 'AWS::KMS::Key' && resource.Properties?.['KeyUsage'] === 'SIGN_VERIFY';
 }

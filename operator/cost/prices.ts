@@ -1,7 +1,7 @@
-/** The price table: what AWS charges on demand, for Linux in us-east-1, in dollars. */
+/** AWS on-demand prices in US dollars, for Linux in us-east-1. */
 
-// us-west-2 and us-east-2 cost the same, as far as we recall; other regions cost more. `recalled` marks a price that
-// was written from memory: look it up before you rely on it.
+// From memory, us-west-2 and us-east-2 cost the same and other regions cost more. `recalled` marks a price that was
+// written from memory: verify it before you rely on it.
 
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 
@@ -20,10 +20,12 @@ export const SECONDS_A_MONTH = HOURS_A_MONTH * 3600;
 const hourly = (dollars: number): Price => ({ dollars, per: 'hour' });
 const recalledHourly = (dollars: number): Price => ({ dollars, per: 'hour', recalled: true });
 
-/** Of a type that the tables below lack: it is listed by itself, and no sum has it. */
+/**
+ * Sentinel for a type that is missing from the tables below. Such types are listed separately and excluded from totals.
+ */
 export const UNKNOWN_PRICE = hourly(0);
 
-/** Machines by type. */
+/** EC2 instance prices by type. */
 export const MACHINES: Readonly<Record<string, Price>> = {
   ...familyPrices('c7g', 0.03625),
   ...familyPrices('c8g', 0.03988),
@@ -50,7 +52,7 @@ export const MACHINES: Readonly<Record<string, Price>> = {
   'r7g.xlarge': hourly(0.2142),
 };
 
-/** Machines of OpenSearch Service by type. */
+/** OpenSearch Service instance prices by type. */
 export const SEARCH_MACHINES: Readonly<Record<string, Price>> = {
   't3.small.search': recalledHourly(0.036),
   't3.medium.search': recalledHourly(0.073),
@@ -60,11 +62,11 @@ export const SEARCH_MACHINES: Readonly<Record<string, Price>> = {
 
 export const PRICES = {
   gp3: { dollars: 0.08, per: 'GB-month' },
-  /** Beyond the 3,000 that each volume has. */
+  /** Above the 3,000 IOPS included with each volume. */
   gp3Iops: { dollars: 0.005, per: 'IOPS-month' },
-  /** Beyond the 125 that each volume has. */
+  /** Above the 125 MB/s included with each volume. */
   gp3Throughput: { dollars: 0.04, per: 'MBps-month' },
-  /** Seven metrics a minute for each machine. */
+  /** Seven one-minute metrics per instance. */
   detailedMonitoring: { dollars: 2.1, per: 'month', recalled: true },
   snapshot: { dollars: 0.05, per: 'GB-month', recalled: true },
   backup: { dollars: 0.05, per: 'GB-month', recalled: true },
@@ -72,29 +74,29 @@ export const PRICES = {
   natGateway: { dollars: 0.045, per: 'hour' },
   natTraffic: { dollars: 0.045, per: 'GB' },
   loadBalancer: { dollars: 0.0225, per: 'hour' },
-  /** Of an application load balancer: 25 new connections a second, or 1 GB an hour. */
+  /** One ALB capacity unit (LCU) covers 25 new connections per second or 1 GB per hour. */
   applicationCapacityUnit: { dollars: 0.008, per: 'hour' },
   networkCapacityUnit: { dollars: 0.006, per: 'hour' },
   interfaceEndpoint: { dollars: 0.01, per: 'hour' },
   betweenZones: { dollars: 0.02, per: 'GB' },
   betweenRegions: { dollars: 0.02, per: 'GB' },
-  /** Beyond the 100 GB a month that each account has. */
+  /** Above the free 100 GB per account per month. */
   toInternet: { dollars: 0.09, per: 'GB' },
   secret: { dollars: 0.4, per: 'month' },
-  /** A yearly rotation adds a dollar a month, twice. */
+  /** The first two yearly rotations each add a dollar per month. */
   key: { dollars: 1, per: 'month' },
-  /** By a key of KMS of the kind RSA, 2048 bits. */
+  /** With an RSA-2048 KMS key. */
   signatures: { dollars: 3, per: 'million' },
   hostedZone: { dollars: 0.5, per: 'month' },
   healthCheck: { dollars: 0.5, per: 'month' },
-  /** For each option: HTTPS, ten seconds between checks rather than thirty, latency, a searched text. */
+  /** Per optional feature: HTTPS, 10-second interval, latency measurement or string matching. */
   healthCheckOption: { dollars: 1, per: 'month' },
   latencyQueries: { dollars: 0.6, per: 'million', recalled: true },
   firewall: { dollars: 5, per: 'month', recalled: true },
   firewallRule: { dollars: 1, per: 'month', recalled: true },
   firewallRequests: { dollars: 0.6, per: 'million', recalled: true },
   alarm: { dollars: 0.1, per: 'month' },
-  /** Of our own. */
+  /** A custom CloudWatch metric. */
   metric: { dollars: 0.3, per: 'month' },
   dashboard: { dollars: 3, per: 'month', recalled: true },
   searchVolume: { dollars: 0.122, per: 'GB-month', recalled: true },
@@ -103,7 +105,7 @@ export const PRICES = {
   mails: { dollars: 100, per: 'million', recalled: true },
 } as const satisfies Readonly<Record<string, Price>>;
 
-/** Within an instance family the price is proportional to the vCPUs. Sizes that were looked up have their own rows, which come later. */
+/** Derives a family's prices, which are proportional to vCPUs. Verified prices later in the table override these. */
 function familyPrices(family: string, dollarsPerVcpuHour: number): Readonly<Record<string, Price>> {
   return Object.fromEntries(
     Object.entries(INSTANCE_TYPES).flatMap(([type, facts]) =>

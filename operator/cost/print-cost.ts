@@ -1,9 +1,9 @@
-/** `picl-idp cost`, as people and programs read it. */
+/** Prints the result of `picl-idp cost` as text or JSON. */
 
 import { EXIT_FAULT, EXIT_OK, type Output } from '../../app/operator/options.ts';
 import { readAssembly, stacksOf } from '../assembly.ts';
 import type { TemplatesOptions } from '../options.ts';
-import { type CostLine, dollarsOf } from './lines.ts';
+import { type CostLine, dollarsOf, groupTitle } from './lines.ts';
 import { type EnvironmentCost, priceEnvironment } from './price-environment.ts';
 import { PRICES_REGION } from './prices.ts';
 
@@ -14,7 +14,7 @@ export interface CostOptions extends TemplatesOptions {
 const WHAT_WIDTH = 56;
 const DOLLARS_WIDTH = 12;
 
-/** @returns the exit code: 1 when a type of resource has no price. */
+/** @returns the exit code: 1 if a resource type has no known price. */
 export function printCost(environment: string, options: CostOptions, output: Output): number {
   const stacks = stacksOf(readAssembly(options.assembly), environment);
   const cost = priceEnvironment(stacks, options);
@@ -48,21 +48,22 @@ function forPrograms(cost: EnvironmentCost) {
 }
 
 function* textLines(environment: string, cost: EnvironmentCost) {
-  yield `${environment}: ${money(cost.dollarsAMonth)} $ a month, on demand, at ${cost.requestsPerSecond} requests a second on average`;
+  yield `${environment}: $${money(cost.dollarsAMonth)} per month on demand, at an average of ${cost.requestsPerSecond} requests per second`;
   for (const { group, dollarsAMonth, lines } of cost.groups) {
     yield '';
-    yield `${group.padEnd(WHAT_WIDTH)}${money(dollarsAMonth).padStart(DOLLARS_WIDTH)}`;
+    yield `${groupTitle(group).padEnd(WHAT_WIDTH)}${money(dollarsAMonth).padStart(DOLLARS_WIDTH)}`;
     for (const line of lines) {
       const what = `  ${amount(line)} ${line.what}`.padEnd(WHAT_WIDTH);
       yield `${what}${money(dollarsOf(line)).padStart(DOLLARS_WIDTH)}  ${explanation(line)}`;
     }
   }
   yield '';
-  yield `All prices are those of ${PRICES_REGION}, whatever the environment's regions. Most regions outside the US cost more.`;
-  yield 'Not priced here:';
+  yield `All prices are for ${PRICES_REGION}, regardless of the environment's regions. Most regions outside the US cost more.`;
+  yield 'Not included:';
   for (const { type, count, reason } of cost.notPriced) yield `  ${count} x ${type}: ${reason}`;
-  yield '  tax, support, discounts, and what t4g machines cost when they are busier than their baseline';
-  for (const { type, count } of cost.unknown) yield `  NO PRICE IS KNOWN for ${count} x ${type}: the total lacks it`;
+  yield '  tax, support, discounts, and surplus CPU credits of t4g instances';
+  for (const { type, count } of cost.unknown)
+    yield `  NO PRICE IS KNOWN for ${count} x ${type}: excluded from the total`;
 }
 
 function explanation({ price, assumed }: CostLine): string {

@@ -1,4 +1,4 @@
-/** What each type of resource costs, or why it has no line. A type that stands in none of the tables is a fault. */
+/** Pricing rules by resource type. Every type must be in `PRICED`, `NOT_PRICED` or `FREE`, or the command fails. */
 
 import { NODE_TAG } from '../../lib/names.ts';
 import { items, members, type Properties, type StackResource, tagOf } from '../assembly.ts';
@@ -8,9 +8,9 @@ import { groupOfRole } from './machine-lines.ts';
 import { PRICES, type Price, SEARCH_MACHINES, UNKNOWN_PRICE } from './prices.ts';
 
 interface PricingContext {
-  /** What passes through the region of the resource. */
+  /** Traffic in the resource's region. */
   readonly traffic: Traffic;
-  /** Size of the volumes that are backed up in a region. GiB */
+  /** Total size of the backed-up volumes in a region, in GiB. */
   readonly backedUpGib: (region: string) => number;
 }
 
@@ -28,18 +28,18 @@ export const PRICED: Readonly<Record<string, Pricer>> = {
     const { Size: size, Iops: iops, Throughput: throughput } = properties;
     return [
       { group, what: 'volumes', quantity: Number(size), price: PRICES.gp3 },
-      { group, what: 'volumes: more IOPS', quantity: above(iops, GP3_IOPS), price: PRICES.gp3Iops },
-      { group, what: 'volumes: more throughput', quantity: above(throughput, GP3_MBPS), price: PRICES.gp3Throughput },
+      { group, what: 'volumes: extra IOPS', quantity: above(iops, GP3_IOPS), price: PRICES.gp3Iops },
+      { group, what: 'volumes: extra throughput', quantity: above(throughput, GP3_MBPS), price: PRICES.gp3Throughput },
     ];
   },
   'AWS::EC2::NatGateway': () => [one('ways to the internet', 'NAT gateway', PRICES.natGateway)],
-  'AWS::EC2::EIP': () => [one('ways to the internet', 'elastic address', PRICES.publicAddress)],
+  'AWS::EC2::EIP': () => [one('ways to the internet', 'Elastic IP address', PRICES.publicAddress)],
   'AWS::EC2::VPCEndpoint': ({ VpcEndpointType: type, SubnetIds: subnets }) =>
     type === 'Interface'
       ? [
           {
             group: 'endpoints of AWS services',
-            what: 'interface endpoint in a zone',
+            what: 'interface endpoint per AZ',
             quantity: items(subnets).length,
             price: PRICES.interfaceEndpoint,
           },
@@ -72,7 +72,7 @@ export const PRICED: Readonly<Record<string, Pricer>> = {
   'AWS::CloudWatch::Alarm': ({ Metrics: metrics }) => [
     {
       group: 'monitoring',
-      what: 'metric under alarm',
+      what: 'alarm metric',
       quantity: Math.max(1, items(metrics).filter((metric) => members(metric)['MetricStat'] !== undefined).length),
       price: PRICES.alarm,
     },
@@ -86,14 +86,14 @@ export const PRICED: Readonly<Record<string, Pricer>> = {
     return [
       {
         group: 'backups',
-        what: 'backups, with their copies',
+        what: 'backup storage, including copies',
         quantity: gib * (1 + copies),
         price: PRICES.backup,
         assumed: true,
       },
       {
         group: 'backups',
-        what: 'copies on their way',
+        what: 'cross-region copy transfer',
         quantity: gib * copies,
         price: PRICES.betweenRegions,
         assumed: true,
@@ -101,25 +101,25 @@ export const PRICED: Readonly<Record<string, Pricer>> = {
     ];
   },
   'AWS::ImageBuilder::Image': () => [
-    { group: 'machine images', what: 'stored image', quantity: IMAGE_GB, price: PRICES.snapshot, assumed: true },
+    { group: 'machine images', what: 'AMI snapshot', quantity: IMAGE_GB, price: PRICES.snapshot, assumed: true },
   ],
 };
 
-/** The part of every other type's bill that depends on use, and why it is left out. */
+/** Resource types whose usage-based charges are left out of the estimate, with the reason. */
 export const NOT_PRICED: Readonly<Record<string, string>> = {
-  'AWS::S3::Bucket': 'by use: beside the archive of the logs, which has a line, a few cents',
-  'AWS::SNS::Topic': 'by use: a thousand mails of alarms a month are free',
-  'AWS::SNS::Subscription': 'by use, as its topic',
-  'AWS::SQS::Queue': 'by use: a million requests a month are free',
-  'AWS::Scheduler::Schedule': 'by use: fourteen million calls a month are free',
-  'AWS::Logs::LogGroup': `by use: ${PRICES.logsIn.dollars} $ for each GB that is written`,
-  'AWS::EC2::FlowLog': 'by use, as the log group or bucket that it writes to',
-  'AWS::WAFv2::LoggingConfiguration': 'by use, as the log group or bucket that it writes to',
-  'AWS::ImageBuilder::ImagePipeline': 'by use: the machines that bake, some minutes for each release',
-  'AWS::SES::EmailIdentity': 'by use: mails have a line under traffic',
+  'AWS::S3::Bucket': 'usage-based: a few cents, apart from the log archive listed above',
+  'AWS::SNS::Topic': 'usage-based: 1,000 alarm emails per month are free',
+  'AWS::SNS::Subscription': 'usage-based, billed with its topic',
+  'AWS::SQS::Queue': 'usage-based: 1 million requests per month are free',
+  'AWS::Scheduler::Schedule': 'usage-based: 14 million invocations per month are free',
+  'AWS::Logs::LogGroup': `usage-based: $${PRICES.logsIn.dollars} per GB ingested`,
+  'AWS::EC2::FlowLog': 'usage-based, billed with its destination log group or bucket',
+  'AWS::WAFv2::LoggingConfiguration': 'usage-based, billed with its destination log group or bucket',
+  'AWS::ImageBuilder::ImagePipeline': 'usage-based: build instances run for a few minutes per release',
+  'AWS::SES::EmailIdentity': 'usage-based: email is listed under traffic',
 };
 
-/** Types that cost nothing, or whose cost is in the line of the resource that they belong to. */
+/** Resource types that are free, or whose cost is included in another resource's line. */
 export const FREE: readonly string[] = [
   'AWS::AutoScaling::AutoScalingGroup',
   'AWS::AutoScaling::ScalingPolicy',
@@ -166,7 +166,7 @@ export const FREE: readonly string[] = [
   'AWS::WAFv2::WebACLAssociation',
 ];
 
-/** The lines of a load balancer: itself, a public address in each zone, and what passes. */
+/** Prices a load balancer: the hourly charge, capacity units and, if public, one IP address per AZ. */
 function balancerLines(properties: Properties, traffic: Traffic): readonly CostLine[] {
   const { Type: type, Scheme: scheme, Subnets: subnets, SubnetMappings: mappings } = properties;
   const group = 'load balancers';
@@ -179,7 +179,7 @@ function balancerLines(properties: Properties, traffic: Traffic): readonly CostL
   return [
     one(group, type === 'network' ? 'network load balancer' : 'application load balancer', PRICES.loadBalancer),
     { group, what: 'capacity unit', quantity: units, price: unit, assumed: true },
-    ...(isPublic ? [{ group, what: 'public address', quantity: zones, price: PRICES.publicAddress }] : []),
+    ...(isPublic ? [{ group, what: 'public IP address', quantity: zones, price: PRICES.publicAddress }] : []),
   ];
 }
 
@@ -196,7 +196,7 @@ function healthCheckLines(config: Properties): readonly CostLine[] {
     one(group, 'health check', PRICES.healthCheck),
     {
       group,
-      what: 'option of a health check (HTTPS, ten seconds)',
+      what: 'health check option (HTTPS, 10 s interval)',
       quantity: options.filter(Boolean).length,
       price: PRICES.healthCheckOption,
     },

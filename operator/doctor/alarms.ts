@@ -1,4 +1,4 @@
-/** Whether alarms look at metrics that AWS sends: one whose metric has another name or dimension never rings, and nobody notices. */
+/** Checks that the metrics behind alarms exist. An alarm with a wrong metric name or dimension silently never fires. */
 
 import type { CloudWatchClient, Metric, MetricAlarm } from '@aws-sdk/client-cloudwatch';
 import { bounded, using } from '../../app/operator/aws.ts';
@@ -6,7 +6,10 @@ import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { type Check, eachOf, type Finding } from './finding.ts';
 import { findZoneCounts } from './zone-counts.ts';
 
-/** Metrics that AWS sends as long as what they tell of stands. Others, such as counts of errors, are missing while all is well. */
+/**
+ * Metrics that are published for as long as their resource exists. Others, such as error counts, are absent in a
+ * healthy system.
+ */
 const ALWAYS_SENT: readonly string[] = [
   'CPUUtilization',
   'CertificateDays',
@@ -47,15 +50,15 @@ async function findAlarms(
 ): Promise<readonly Finding[]> {
   const subject = subjectOf({ region });
   const metrics = (await readAlarms(client, prefix)).flatMap(metricsOf);
-  if (metrics.length === 0) return [{ subject, verdict: 'ok', detail: 'none stands yet' }];
+  if (metrics.length === 0) return [{ subject, verdict: 'ok', detail: 'not deployed yet' }];
   const watched = metrics.filter(({ MetricName: name = '' }) => ALWAYS_SENT.includes(name));
   const missing: Metric[] = [];
-  // One after the other: AWS throttles many calls at once.
+  // Sequential, to avoid API throttling.
   for (const metric of watched) if (!(await isSent(client, metric))) missing.push(metric);
   const sent: Finding =
     missing.length === 0
-      ? { subject, verdict: 'ok', detail: `${watched.length} metrics are sent` }
-      : { subject, verdict: 'cannot-tell', detail: `nothing was sent yet of ${countByName(missing)}` };
+      ? { subject, verdict: 'ok', detail: `${watched.length} metrics are published` }
+      : { subject, verdict: 'cannot-tell', detail: `no data yet for ${countByName(missing)}` };
   return [sent, ...(await findZoneCounts(client, { region, metrics: watched }))];
 }
 
@@ -81,7 +84,7 @@ async function isSent(client: CloudWatchClient, { Namespace, MetricName, Dimensi
     Dimensions: Dimensions.map(({ Name, Value }) => ({ Name, Value })),
   });
   const { Metrics: found = [] } = await client.send(list, bounded());
-  // The list has also metrics with further dimensions, at which the alarm does not look.
+  // ListMetrics also returns metrics with additional dimensions, which the alarm does not match.
   return found.some(({ Dimensions: dimensions = [] }) => dimensions.length === Dimensions.length);
 }
 

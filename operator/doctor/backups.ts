@@ -1,4 +1,4 @@
-/** Whether AWS Backup takes volumes in an account at all, and whether each copy has a vault to go to. */
+/** Checks that AWS Backup is enabled for EBS and that every cross-region copy has a destination vault. */
 
 import type { BackupClient } from '@aws-sdk/client-backup';
 import { bounded, using } from '../../app/operator/aws.ts';
@@ -23,16 +23,16 @@ async function findBackups(client: BackupClient, plan: StackResource): Promise<F
   const settings = await client.send(new DescribeRegionSettingsCommand({}), bounded());
   if (settings.ResourceTypeOptInPreference?.['EBS'] !== true) {
     const remedy = `aws backup update-region-settings --region ${region} --resource-type-opt-in-preference EBS=true`;
-    return { subject, verdict: 'fault', detail: 'AWS Backup takes no volumes in this account', remedy };
+    return { subject, verdict: 'fault', detail: 'AWS Backup is not enabled for EBS in this account', remedy };
   }
   const missing = await missingVaults(plan);
-  if (missing.length === 0) return { subject, verdict: 'ok', detail: 'AWS Backup takes volumes' };
+  if (missing.length === 0) return { subject, verdict: 'ok', detail: 'AWS Backup is enabled for EBS' };
   const remedy = `npx cdk deploy ${missing.map((other) => `${plan.stack.environment}-${other}-data`).join(' ')}`;
   const detail = `tonight's copies would fail: there is no vault yet in ${missing.join(', ')}`;
   return { subject, verdict: 'fault', detail, remedy };
 }
 
-/** The regions in which a plan that stands finds no vault for its copies. Before the first deploy no plan stands. */
+/** Returns the regions that lack a destination vault, or none if the backup plan is not deployed yet. */
 async function missingVaults({ stack, resource }: StackResource): Promise<readonly string[]> {
   const rules = items(members(resource.Properties?.['BackupPlan'])['BackupPlanRule']).map(members);
   const targets = rules
@@ -54,7 +54,7 @@ async function missingVaults({ stack, resource }: StackResource): Promise<readon
 async function hasVault(region: string, name: string): Promise<boolean> {
   const { BackupClient, ListBackupVaultsCommand } = (await import('@aws-sdk/client-backup')).default;
   return using(new BackupClient({ region }), async (client) => {
-    // Asked for by its name, a vault that is not there is "access denied".
+    // Describing a missing vault fails with "access denied", so list the vaults instead.
     const { BackupVaultList: vaults = [] } = await client.send(new ListBackupVaultsCommand({}), bounded());
     return vaults.some(({ BackupVaultName: known }) => known === name);
   });

@@ -1,4 +1,4 @@
-/** Whether each region was bootstrapped, recently enough, and with a policy that an operator named. */
+/** Checks that each region has a recent enough CDK bootstrap with a restricted execution policy. */
 
 import { bounded, using } from '../../app/operator/aws.ts';
 import type { AssembledStack } from '../assembly.ts';
@@ -6,7 +6,7 @@ import { isAbsent } from '../deployed-stack.ts';
 import { type Check, eachOf, type Finding, regionsOf } from './finding.ts';
 
 const EVERYTHING = 'AdministratorAccess';
-/** The CDK's default name. Earlier releases bootstrapped into it; `cdk.json` now names a stack of our own. */
+/** The CDK's default bootstrap stack, which earlier releases used. `cdk.json` now names a dedicated stack. */
 const DEFAULT_TOOLKIT_STACK = 'CDKToolkit';
 
 export const bootstrapCheck: Check = {
@@ -27,12 +27,13 @@ async function findBootstrap(stacks: readonly AssembledStack[]): Promise<readonl
   const [{ account, region, bootstrap, executionRoleArn } = {}] = stacks;
   const subject = `bootstrap ${region}`;
   if (region === undefined || bootstrap === undefined || executionRoleArn === undefined) {
-    return [{ subject, verdict: 'ok', detail: 'the templates ask for none' }];
+    return [{ subject, verdict: 'ok', detail: 'not required by the templates' }];
   }
   const versionMin = Math.max(...stacks.map((stack) => stack.bootstrap?.versionMin ?? 0));
   const command = bootstrapCommand(account ?? '', region);
   const version = await readVersion(region, bootstrap.versionParameter);
-  if (version === undefined) return [{ subject, verdict: 'fault', detail: 'was never done', remedy: command }];
+  if (version === undefined)
+    return [{ subject, verdict: 'fault', detail: 'the region is not bootstrapped', remedy: command }];
   // A second stack with the same qualifier cannot be created, so an update must name the stack that has it.
   const stackOption = (await isInDefaultStack(region, bootstrap.versionParameter))
     ? `--toolkit-stack-name ${DEFAULT_TOOLKIT_STACK}`
@@ -46,11 +47,16 @@ async function findBootstrap(stacks: readonly AssembledStack[]): Promise<readonl
   if (policies.length === 0 || policies.includes(EVERYTHING)) {
     const has = policies.length === 0 ? 'no policy' : EVERYTHING;
     return [
-      { subject, verdict: 'fault', detail: `CloudFormation works with ${has}, wanted: a policy of your own`, remedy },
+      {
+        subject,
+        verdict: 'fault',
+        detail: `the CloudFormation execution role has ${has}, expected a custom policy`,
+        remedy,
+      },
     ];
   }
   const hint = stackOption === undefined ? '' : `; cdk bootstrap and cdk gc need ${stackOption} here`;
-  const detail = `version ${version}, CloudFormation works with ${policies.join(', ')}${hint}`;
+  const detail = `version ${version}, the CloudFormation execution role has ${policies.join(', ')}${hint}`;
   return [{ subject, verdict: 'ok', detail }];
 }
 
@@ -85,7 +91,7 @@ async function readVersion(region: string, parameter: string): Promise<number | 
 
 async function readPolicies(roleName: string): Promise<readonly string[]> {
   const { IAMClient, ListAttachedRolePoliciesCommand } = (await import('@aws-sdk/client-iam')).default;
-  // IAM is one for all regions.
+  // IAM is a global service.
   return using(new IAMClient({ region: 'us-east-1' }), async (client) => {
     const list = new ListAttachedRolePoliciesCommand({ RoleName: roleName });
     const { AttachedPolicies: attached = [] } = await client.send(list, bounded());

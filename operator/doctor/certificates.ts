@@ -1,6 +1,6 @@
 /**
- * Whether ring nodes, log routers and the machines that send lines have certificates, and for how long. Without, ring nodes answer nobody,
- * and lines wait where they were written.
+ * Checks that the TLS certificates of Cassandra nodes, log routers and log agents exist and do not expire soon. Without
+ * them, Cassandra accepts no connections and logs queue up on each instance.
  */
 
 import { authoritySchema, endOf, isAuthority } from '../keys/authority.ts';
@@ -9,10 +9,13 @@ import { type DeclaredSecret, declaredSecrets } from '../keys/declared-secrets.t
 import { openSecretStore, type SecretStore } from '../keys/secret-store.ts';
 import { type Check, eachOf, type Finding } from './finding.ts';
 
-/** As the alarm has it. Machines take up a new certificate within a day or so: the rest is for whoever reads this late. */
+/**
+ * Same threshold as the alarm. Instances load a new certificate within about a day; the rest is time for the operator
+ * to react.
+ */
 const DAYS_LEFT_MIN = 60;
 
-/** An authority must outlive what it signs, which holds for two years, and replacing one takes some days. */
+/** A CA must outlive the two-year certificates that it issues, and rotating a CA takes several days. */
 const AUTHORITY_DAYS_LEFT_MIN = 730 + DAYS_LEFT_MIN;
 
 export const certificatesCheck: Check = {
@@ -38,7 +41,7 @@ async function findCertificate(
 ): Promise<Finding> {
   const subject = subjectOf(secret);
   const state = await store.stateOf(secret);
-  // Before the first deploy there is no secret, which is no fault.
+  // The secret is not expected to exist before the first deploy.
   if (state === undefined) {
     return { subject, verdict: 'cannot-tell', detail: `${secret.stackName}, which declares it, is not deployed yet` };
   }
@@ -48,8 +51,8 @@ async function findCertificate(
   if (isAuthority(secret)) return findAuthority(secret, { store, environment, now });
   const { until } = await readCertificateLife(secret, store);
   const daysLeft = daysUntil(until, now);
-  if (daysLeft >= DAYS_LEFT_MIN) return { subject, verdict: 'ok', detail: `holds until ${dayOf(until)}` };
-  const detail = daysLeft < 0 ? `ended on ${dayOf(until)}` : `ends on ${dayOf(until)}, in ${daysLeft} days`;
+  if (daysLeft >= DAYS_LEFT_MIN) return { subject, verdict: 'ok', detail: `valid until ${dayOf(until)}` };
+  const detail = daysLeft < 0 ? `expired on ${dayOf(until)}` : `expires on ${dayOf(until)}, in ${daysLeft} days`;
   return { subject, verdict: 'fault', detail, remedy: `npx picl-idp keys renew ${environment}` };
 }
 
@@ -58,7 +61,7 @@ async function findAuthority(
   { store, environment, now }: { readonly store: SecretStore; readonly environment: string; readonly now: number },
 ): Promise<Finding> {
   const until = endOf(await store.read(secret, authoritySchema));
-  const found = { subject: subjectOf(secret), detail: `holds until ${dayOf(until)}` };
+  const found = { subject: subjectOf(secret), detail: `valid until ${dayOf(until)}` };
   if (daysUntil(until, now) >= AUTHORITY_DAYS_LEFT_MIN) return { ...found, verdict: 'ok' };
   return { ...found, verdict: 'fault', remedy: `npx picl-idp keys authorities prepare ${environment}` };
 }

@@ -1,4 +1,4 @@
-/** `picl-idp doctor`: checks what no template can set up. */
+/** Defines `picl-idp doctor`, which checks prerequisites that CloudFormation cannot set up. */
 
 import { resolveNs } from 'node:dns/promises';
 import { Command } from 'commander';
@@ -8,18 +8,16 @@ import type { DoctorOptions } from './examine.ts';
 
 export function doctorCommand(): Command {
   return new Command('doctor')
-    .description(
-      'Checks what no template can set up: roles, quotas, zone and mail of the account; nodes, logins and schema of the ring.',
-    )
+    .description('Checks the AWS account (roles, quotas, DNS, SES) and the Cassandra cluster (nodes, logins, schema).')
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
     .addOption(contactOption())
-    .option('--fix', 'make the service-linked roles that are missing; nothing else is changed', false)
+    .option('--fix', 'create missing service-linked roles; changes nothing else', false)
     .addOption(assemblyOption())
     .addOption(jsonOption())
-    .addHelpText('after', '\nExit code 1 when something is at fault.')
+    .addHelpText('after', '\nExits with code 1 if a check fails.')
     .action(async (environment: string | undefined, options: DoctorOptions) => {
-      // Loaded only when run, so that the help of all commands comes at once.
+      // Imported lazily to keep `--help` fast.
       const [{ examine }, { loadEnvironment }] = await Promise.all([
         import('./examine.ts'),
         import('../../regions/environments.ts'),

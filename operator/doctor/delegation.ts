@@ -5,7 +5,7 @@ import { bounded, using } from '../../app/operator/aws.ts';
 import { findCaa } from './caa.ts';
 import { type Check, type Examination, eachOf, type Finding } from './finding.ts';
 
-/** The errors by which name servers say that a name has no such record. */
+/** DNS error codes that mean the record does not exist. */
 const NOTHING_THERE: readonly string[] = ['ENOTFOUND', 'ENODATA'];
 
 export const delegationCheck: Check = {
@@ -15,7 +15,7 @@ export const delegationCheck: Check = {
       environment: { publicZone, accountsName, tokensName },
       resolveNs,
     } = examination;
-    // Names for the inside are below that of the zone.
+    // Internal DNS names are subdomains of the zone name.
     const names = [publicZone.name, accountsName, tokensName];
     const zone = await eachOf([publicZone.id], {
       subject: subjectOf,
@@ -34,18 +34,19 @@ async function findZone(
   const subject = subjectOf(id);
   const zone = await readZone(id);
   if (zone === undefined) {
-    const remedy = 'make the zone, or put its real id into the configuration of the environment, then npm run synth';
-    return { subject, verdict: 'fault', detail: 'the account has no public zone of this id', remedy };
+    const remedy =
+      "create the hosted zone or correct its id in the environment's configuration, then run npm run synth";
+    return { subject, verdict: 'fault', detail: 'the account has no public hosted zone with this id', remedy };
   }
   const { name, servers } = zone;
   const outside = names.filter((one) => one !== name && !one.endsWith(`.${name}`));
   if (outside.length > 0) {
-    const detail = `is ${name}, which does not hold ${outside.join(', ')}`;
-    return { subject, verdict: 'fault', detail, remedy: 'put the id of the right zone into the configuration' };
+    const detail = `is ${name}, which does not contain ${outside.join(', ')}`;
+    return { subject, verdict: 'fault', detail, remedy: 'correct the hosted zone id in the configuration' };
   }
   const asked = (await serversInTheWorld(name, resolveNs)).map(plainName).sort();
   if (asked.join() === servers.join()) return { subject, verdict: 'ok', detail: `${name} is delegated` };
-  const detail = `${name} is delegated to ${asked.join(', ') || 'nobody'}, its name servers are ${servers.join(', ')}`;
+  const detail = `${name} is delegated to ${asked.join(', ') || 'no name servers'}, expected ${servers.join(', ')}`;
   const remedy = `at the parent zone or the registrar of ${name}, set NS records to ${servers.join(', ')}`;
   return { subject, verdict: 'fault', detail, remedy };
 }
@@ -61,7 +62,7 @@ async function serversInTheWorld(name: string, resolveNs: Examination['resolveNs
 
 async function readZone(id: string): Promise<{ name: string; servers: readonly string[] } | undefined> {
   const { GetHostedZoneCommand, NoSuchHostedZone, Route53Client } = (await import('@aws-sdk/client-route-53')).default;
-  // Route 53 is one for all regions.
+  // Route 53 is a global service.
   return using(new Route53Client({ region: 'us-east-1' }), async (client) => {
     try {
       const found = await client.send(new GetHostedZoneCommand({ Id: id }), bounded());

@@ -1,4 +1,4 @@
-/** Compares what CloudFormation may do with what AWS says that making our resources takes. */
+/** Compares the CloudFormation execution role's permissions with those listed in the resource type schemas. */
 
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { bounded, using } from '../../app/operator/aws.ts';
@@ -23,7 +23,7 @@ export const deployRightsCheck: Check = {
   },
 };
 
-/** AWS lists more than it needs, so that an action is missing is no fault before a deploy has failed for it. */
+/** The schemas list more actions than a deploy needs, so a missing action is inconclusive rather than a failure. */
 async function findRefused(
   role: string,
   { region, types }: { readonly region: string; readonly types: readonly string[] },
@@ -32,18 +32,19 @@ async function findRefused(
   const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
   return using(new CloudFormationClient({ region }), async (client): Promise<Finding> => {
     const refused: string[] = [];
-    // One after the other: AWS throttles many calls at once.
+    // Sequential, to avoid API throttling.
     for (const type of types) {
       const actions = (await listedActions(client, type)).filter((action) => !isAllowed(statements, action));
       if (actions.length > 0) refused.push(`${type} (${actions.join(', ')})`);
     }
-    if (refused.length === 0) return { subject: SUBJECT, verdict: 'ok', detail: `enough for ${types.length} types` };
-    const detail = `AWS lists actions that its policies do not allow, and may need them for ${refused.join(', ')}`;
+    if (refused.length === 0)
+      return { subject: SUBJECT, verdict: 'ok', detail: `sufficient for ${types.length} resource types` };
+    const detail = `the execution role lacks permissions that may be needed for ${refused.join(', ')}`;
     return { subject: SUBJECT, verdict: 'cannot-tell', detail };
   });
 }
 
-/** The statements of the policies that are attached to a role. */
+/** Reads the statements of all policies attached to a role. */
 async function readStatements(RoleName: string): Promise<readonly Statement[]> {
   const { GetPolicyCommand, GetPolicyVersionCommand, IAMClient, ListAttachedRolePoliciesCommand } = (
     await import('@aws-sdk/client-iam')
@@ -63,7 +64,7 @@ async function readStatements(RoleName: string): Promise<readonly Statement[]> {
   });
 }
 
-/** The actions that AWS lists for making, reading, changing and deleting a type of resource. */
+/** Returns the IAM actions that the resource type's create, read, update and delete handlers declare. */
 async function listedActions(client: CloudFormationClient, TypeName: string): Promise<readonly string[]> {
   const { DescribeTypeCommand } = (await import('@aws-sdk/client-cloudformation')).default;
   const { Schema: schema = '{}' } = await client.send(
@@ -74,7 +75,7 @@ async function listedActions(client: CloudFormationClient, TypeName: string): Pr
   return [...new Set(Object.values(handlers).flatMap(({ permissions = [] }) => permissions))].sort();
 }
 
-/** On whatever resource, and under whatever condition. */
+/** Ignores the statements' resources and conditions. */
 function isAllowed(statements: readonly Statement[], action: string): boolean {
   const effects = statements
     .filter(({ Action: patterns = [] }) => [patterns].flat().some((pattern) => matches(pattern, action)))
@@ -82,7 +83,7 @@ function isAllowed(statements: readonly Statement[], action: string): boolean {
   return effects.includes('Allow') && !effects.includes('Deny');
 }
 
-/** As IAM reads stars, without regard to case. */
+/** Matches an IAM wildcard pattern, case-insensitively. */
 function matches(pattern: string, action: string): boolean {
   const parts = pattern.split('*').map((part) => part.replaceAll(/[.+?^${}()|[\]\\]/g, '\\$&'));
   return new RegExp(`^${parts.join('.*')}$`, 'i').test(action);

@@ -1,4 +1,4 @@
-/** `picl-idp doctor`: every check, and what it found, as people and programs read it. */
+/** Runs all `picl-idp doctor` checks and prints the findings as text or JSON. */
 
 import { type Endpoint, EXIT_FAULT, EXIT_OK, type Output } from '../../app/operator/options.ts';
 import { primaryRegion } from '../../regions/derived.ts';
@@ -50,12 +50,12 @@ const CHECKS: readonly Check[] = [
   ringCheck,
 ];
 
-const VERDICT_TEXTS: Readonly<Record<Verdict, string>> = { ok: 'ok', fault: 'FAULT', 'cannot-tell': 'cannot tell' };
+const VERDICT_TEXTS: Readonly<Record<Verdict, string>> = { ok: 'ok', fault: 'FAULT', 'cannot-tell': 'unknown' };
 const VERDICT_WIDTH = 13;
 
 /**
- * @param environment undefined to check only the ring that the file `ring` describes.
- * @returns the exit code: 1 when there is a fault.
+ * @param environment undefined to check only the Cassandra cluster described by the `--ring` file.
+ * @returns the exit code: 1 if a check fails.
  */
 export async function examine(
   environment: Environment | undefined,
@@ -86,10 +86,10 @@ function printFindings(
 
 async function findAll(examination: Examination): Promise<readonly Finding[]> {
   const credentials = await findCredentials(examination);
-  // Another account's answers would say nothing of this environment, and `--fix` must change nothing there.
+  // Results from the wrong account would be meaningless, and `--fix` must not change that account.
   if (credentials.verdict !== 'ok') return [credentials];
   const found: Finding[] = [];
-  // The checks run one after the other: AWS throttles many calls at once.
+  // Sequential, to avoid API throttling.
   for (const check of CHECKS) {
     found.push(...(await check.run(examination).catch((error: unknown) => [cannotTell(check.name, error)])));
   }
@@ -105,7 +105,7 @@ async function findCredentials({ environment }: Examination): Promise<Finding> {
   } catch (error) {
     if (!(error instanceof WrongAccount)) throw error;
     const cause = error.cause instanceof Error ? ` (${error.cause.message})` : '';
-    const remedy = `use credentials of account ${account}, for example by AWS_PROFILE`;
+    const remedy = `use credentials for account ${account}, for example by setting AWS_PROFILE`;
     return { subject, verdict: 'fault', detail: `${error.message}${cause}`, remedy };
   }
 }
@@ -116,5 +116,5 @@ function* textLines(environment: string, findings: readonly Finding[]) {
     if (remedy !== undefined) yield `${' '.repeat(VERDICT_WIDTH)}-> ${remedy}`;
   }
   const count = (verdict: Verdict) => findings.filter((finding) => finding.verdict === verdict).length;
-  yield `${environment}: ${count('ok')} ok, ${count('fault')} at fault, ${count('cannot-tell')} cannot be told`;
+  yield `${environment}: ${count('ok')} ok, ${count('fault')} failed, ${count('cannot-tell')} unknown`;
 }

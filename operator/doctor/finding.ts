@@ -1,4 +1,4 @@
-/** What a check of `picl-idp doctor` finds, and what it may look at. */
+/** Types and helpers shared by the `picl-idp doctor` checks. */
 
 import type { CaaRecord } from 'node:dns';
 import { awsErrorText } from '../../app/operator/aws.ts';
@@ -9,11 +9,13 @@ import type { AssembledStack } from '../assembly.ts';
 export type Verdict = 'ok' | 'fault' | 'cannot-tell';
 
 export interface Finding {
-  /** What was looked at, for example `quotas us-east-1`. */
+  /**
+   * Identifies the check, for example `bootstrap us-east-1`. Keep it stable: scripts select `--json` findings by it.
+   */
   readonly subject: string;
   readonly verdict: Verdict;
   readonly detail: string;
-  /** What to do about a fault. */
+  /** How to fix a failed check. */
   readonly remedy?: string;
 }
 
@@ -25,13 +27,13 @@ export interface Examination {
   readonly stacks: readonly AssembledStack[];
   /** The `release-*` stacks of the environment's account. @default - none */
   readonly releaseStacks?: readonly AssembledStack[];
-  /** Whether to fix the faults that can be fixed without a risk. */
+  /** Whether to apply the fixes that are safe. */
   readonly fix: boolean;
-  /** Asks public name servers, not Route 53 of the account. */
+  /** Queries public DNS, not the account's Route 53. */
   readonly resolveNs: (name: string) => Promise<readonly string[]>;
   /** @default - the system's resolver */
   readonly resolveCaa?: ResolveCaa | undefined;
-  /** Where the ring is reached by CQL. @default - its balancer, by name */
+  /** The CQL contact point. @default - the DNS name of the Cassandra load balancer */
   readonly contact: Endpoint | undefined;
 }
 
@@ -46,7 +48,7 @@ export function regionsOf(stacks: readonly AssembledStack[]): readonly string[] 
   return [...new Set(stacks.map(({ region }) => region))];
 }
 
-/** Runs one part of a check for each of several things; where AWS does not answer for one, the others are still reported. */
+/** Checks each item concurrently. An error becomes a `cannot-tell` finding for that item only. */
 export async function eachOf<Thing>(
   things: readonly Thing[],
   {

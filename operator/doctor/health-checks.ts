@@ -1,4 +1,7 @@
-/** Finds checks of Route 53 that an operator turned around to send clients away, and did not turn back: no alarm tells of them everywhere. */
+/**
+ * Finds Route 53 health checks that an operator inverted to drain a region and did not reset. Alarms do not cover this
+ * in every region.
+ */
 
 import type { Route53Client } from '@aws-sdk/client-route-53';
 import { bounded, using } from '../../app/operator/aws.ts';
@@ -11,7 +14,7 @@ export const healthChecksCheck: Check = {
   async run({ stacks }) {
     const edges = stacks.filter((stack) => stack.layer === 'edge');
     const { Route53Client } = (await import('@aws-sdk/client-route-53')).default;
-    // Route 53 is one for all regions.
+    // Route 53 is a global service.
     return using(new Route53Client({ region: 'us-east-1' }), (client) =>
       eachOf(edges, { subject: subjectOf, find: (edge) => findInverted(client, edge) }),
     );
@@ -26,7 +29,7 @@ async function findInverted(client: Route53Client, edge: AssembledStack): Promis
     physicalIds(stacks, edge.name),
   );
   const checks = resourcesOf([edge], 'AWS::Route53::HealthCheck').flatMap(({ id }) => ids.get(id) ?? []);
-  if (checks.length === 0) return { subject, verdict: 'ok', detail: 'none stands yet' };
+  if (checks.length === 0) return { subject, verdict: 'ok', detail: 'not deployed yet' };
   const found = await Promise.all(
     checks.map((HealthCheckId) => client.send(new GetHealthCheckCommand({ HealthCheckId }), bounded())),
   );
@@ -34,9 +37,10 @@ async function findInverted(client: Route53Client, edge: AssembledStack): Promis
     .map(({ HealthCheck: check }) => check?.HealthCheckConfig)
     .filter((config) => config?.Inverted === true)
     .map((config) => config?.FullyQualifiedDomainName);
-  if (inverted.length === 0) return { subject, verdict: 'ok', detail: 'clients are sent here while it is well' };
-  const detail = `clients are sent away, since these checks are inverted: ${inverted.sort().join(', ')}`;
-  const remedy = `when the region is well: R=${edge.region}; away --no-inverted, as docs/runbook.md has it`;
+  if (inverted.length === 0)
+    return { subject, verdict: 'ok', detail: 'the region receives traffic while it is healthy' };
+  const detail = `traffic is routed away because these health checks are inverted: ${inverted.sort().join(', ')}`;
+  const remedy = `once the region is healthy: R=${edge.region}; away --no-inverted (see docs/runbook.md)`;
   return { subject, verdict: 'fault', detail, remedy };
 }
 

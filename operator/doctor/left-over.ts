@@ -1,4 +1,4 @@
-/** Finds what stands in the way of a deploy or a deletion, and belongs to no stack of ours. */
+/** Finds orphaned resources that would block a deploy or a stack deletion. */
 
 import type { EC2Client } from '@aws-sdk/client-ec2';
 import { bounded, using } from '../../app/operator/aws.ts';
@@ -8,7 +8,7 @@ import { findGuardDuty } from '../guardduty.ts';
 import { logGroupNames, standingLogGroups } from '../log-groups.ts';
 import { type Check, eachOf, type Finding } from './finding.ts';
 
-/** Resources whose names are fixed, so that a stack cannot make one that is there already. */
+/** Resource types with fixed names. Creation fails if the name is already in use. */
 const FIXED_NAMES = ['AWS::Logs::LogGroup', 'AWS::ImageBuilder::Component'];
 
 export const leftOverCheck: Check = {
@@ -27,8 +27,8 @@ async function findTakenNames(stack: AssembledStack): Promise<Finding> {
   const subject = namesSubject(stack);
   const own = [...(await idsOf(stack)).values()];
   const taken = [...(await takenLogGroups(stack, own)), ...(await takenComponents(stack, own))];
-  if (taken.length === 0) return { subject, verdict: 'ok', detail: 'free, or its own' };
-  const detail = `its deploy would fail, since these are there and not its own: ${taken.map(({ name }) => name).join(', ')}`;
+  if (taken.length === 0) return { subject, verdict: 'ok', detail: 'no conflicts' };
+  const detail = `the deploy would fail because these already exist outside the stack: ${taken.map(({ name }) => name).join(', ')}`;
   return { subject, verdict: 'fault', detail, remedy: taken.map(({ remedy }) => remedy).join(' && ') };
 }
 
@@ -37,12 +37,12 @@ interface Taken {
   readonly remedy: string;
 }
 
-/** Services that write late make a log group again after its stack has deleted it. */
+/** A late write by an AWS service can recreate a log group after its stack has deleted it. */
 async function takenLogGroups(stack: AssembledStack, own: readonly string[]): Promise<readonly Taken[]> {
   const { CloudWatchLogsClient } = (await import('@aws-sdk/client-cloudwatch-logs')).default;
   const { region } = stack;
   return using(new CloudWatchLogsClient({ region }), async (client) => {
-    // A name that is new with each stack is never taken.
+    // Names with a per-stack suffix cannot conflict.
     const names = logGroupNames([stack]).filter(({ isWhole }) => isWhole);
     const standing = (await Promise.all(names.map((name) => standingLogGroups(client, name)))).flat();
     return standing
@@ -51,7 +51,9 @@ async function takenLogGroups(stack: AssembledStack, own: readonly string[]): Pr
   });
 }
 
-/** Image Builder keeps a component while a recipe refers to it, and refuses another one of the same name and content. */
+/**
+ * Image Builder keeps a component while a recipe refers to it, and rejects a duplicate with the same name and content.
+ */
 async function takenComponents(stack: AssembledStack, own: readonly string[]): Promise<readonly Taken[]> {
   const names = resourcesOf([stack], 'AWS::ImageBuilder::Component').map(({ resource }) =>
     String(resource.Properties?.['Name']),
@@ -78,7 +80,10 @@ async function takenComponents(stack: AssembledStack, own: readonly string[]): P
   });
 }
 
-/** Only of stacks that may be deleted, and a fault only once their machines are gone: until then GuardDuty is at work. */
+/**
+ * Finds GuardDuty resources in the VPCs of stacks without termination protection. They count as orphaned only once the
+ * VPC has no instances.
+ */
 async function findWatchedNetworks(stack: AssembledStack): Promise<readonly Finding[]> {
   const ids = await idsOf(stack);
   const networks = resourcesOf([stack], 'AWS::EC2::VPC').flatMap(({ id }) => ids.get(id) ?? []);
@@ -90,10 +95,10 @@ async function findWatchedNetworks(stack: AssembledStack): Promise<readonly Find
     const subject = networkSubject(stack);
     if (found.length === 0) return [{ subject, verdict: 'ok', detail: 'can be deleted with its stack' }];
     if (await hasMachines(client, networks)) {
-      const watched = 'GuardDuty watches its machines; `npm run destroy` removes what it leaves behind';
+      const watched = 'GuardDuty monitors its instances; `npm run destroy` removes the GuardDuty resources';
       return [{ subject, verdict: 'ok', detail: watched }];
     }
-    const detail = `AWS will not delete it with its stack, since GuardDuty has ${found.join(', ')} in it`;
+    const detail = `the VPC cannot be deleted while it contains GuardDuty's ${found.join(', ')}`;
     return [{ subject, verdict: 'fault', detail, remedy: `npm run destroy -- ${stack.environment} removes them` }];
   });
 }

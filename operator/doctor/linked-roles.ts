@@ -1,10 +1,12 @@
-/** Roles by which services of AWS work in an account: some are made only when somebody asks for them, and a deploy without them fails. */
+/**
+ * Checks for IAM service-linked roles. AWS does not create all of them automatically, and a deploy fails without them.
+ */
 
 import { bounded, using } from '../../app/operator/aws.ts';
 import { resourcesOf } from '../assembly.ts';
 import { type Check, eachOf, type Finding } from './finding.ts';
 
-/** Which service needs its role for a type of resource. */
+/** Maps each service to the resource types that need its role. */
 const SERVICES: Readonly<Record<string, readonly string[]>> = {
   'autoscaling.amazonaws.com': ['AWS::AutoScaling::AutoScalingGroup'],
   'elasticloadbalancing.amazonaws.com': ['AWS::ElasticLoadBalancingV2::LoadBalancer'],
@@ -27,12 +29,12 @@ export const linkedRolesCheck: Check = {
           const { Roles: roles = [] } = await client.send(list, bounded());
           if (roles.length > 0) return { subject, verdict: 'ok', detail: `${roles[0]?.RoleName}` };
           if (!fix) {
-            const remedy = `picl-idp doctor ${environment.name} --fix makes it`;
-            return { subject, verdict: 'fault', detail: 'the account has none', remedy };
+            const remedy = `run picl-idp doctor ${environment.name} --fix to create it`;
+            return { subject, verdict: 'fault', detail: 'does not exist', remedy };
           }
           const create = new iam.CreateServiceLinkedRoleCommand({ AWSServiceName: service });
           const { Role: role } = await client.send(create, bounded());
-          return { subject, verdict: 'ok', detail: `${role?.RoleName}, made now` };
+          return { subject, verdict: 'ok', detail: `${role?.RoleName}, just created` };
         },
       }),
     );

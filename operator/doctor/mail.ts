@@ -1,4 +1,4 @@
-/** Whether Amazon SES lets an account send to everybody: a new account may only write to addresses that it proved to own. */
+/** Checks that the account has left the SES sandbox, in which it can send only to verified addresses. */
 
 import { bounded, using } from '../../app/operator/aws.ts';
 import { servingRegions } from '../../regions/derived.ts';
@@ -17,18 +17,18 @@ export const mailCheck: Check = {
           const { ProductionAccessEnabled: production, SendingEnabled: sends, SendQuota: quota } = account;
           const subject = subjectOf(region);
           if (production !== true) {
-            const detail = 'the account is in the sandbox of SES: people would get no mail';
-            const remedy = `ask for production access in ${region}: SES console, Account dashboard, or aws sesv2 put-account-details`;
+            const detail = 'the account is in the SES sandbox, so users would receive no email';
+            const remedy = `request production access in ${region}: SES console, Account dashboard, or aws sesv2 put-account-details`;
             return { subject, verdict: 'fault', detail, remedy };
           }
           if (sends !== true) {
-            const remedy = `SES console in ${region}, Account dashboard, says why`;
+            const remedy = `see the reason in the SES console in ${region}, under Account dashboard`;
             return { subject, verdict: 'fault', detail: 'AWS has paused sending', remedy };
           }
           return {
             subject,
             verdict: 'ok',
-            detail: `${quota?.Max24HourSend} mails a day, ${quota?.MaxSendRate} a second`,
+            detail: `${quota?.Max24HourSend} emails per day, ${quota?.MaxSendRate} per second`,
           };
         }),
     });

@@ -1,4 +1,4 @@
-/** How to ask AWS whether a resource with a given name exists, by resource type. */
+/** Lookups, by resource type, that check whether a name is already in use in AWS. */
 
 import { bounded, isAwsError, using } from '../../app/operator/aws.ts';
 import type { Properties } from '../assembly.ts';
@@ -18,7 +18,7 @@ interface NameLookup {
   exists(resource: NamedResource): Promise<boolean>;
 }
 
-/** More than one name has record sets: one for each type, and one for each region with latency routing. */
+/** Exceeds the record sets of any one name: one per type, and one per region with latency routing. */
 const RECORD_SETS_MAX = 100;
 
 /** Log groups and Image Builder components are in `left-over.ts`, the SES identity in `mail-identity.ts`. */

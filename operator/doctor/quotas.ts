@@ -1,4 +1,4 @@
-/** Checks that a region's quotas allow what the templates need at their largest size. */
+/** Checks that each region's service quotas cover the environment at maximum scale. */
 
 import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
 import { bounded, using } from '../../app/operator/aws.ts';
@@ -10,27 +10,27 @@ interface Quota {
   readonly what: string;
   readonly service: string;
   readonly code: string;
-  /** What AWS calls it, or a part of that: a code that means another quota is told. */
+  /** A substring of the quota's AWS name, used to detect a wrong quota code. */
   readonly called: string;
   needed(parts: QuotaParts): Promise<number>;
-  /** What others than the environment use. */
+  /** Returns the usage by resources outside this environment. */
   used(parts: QuotaParts): Promise<number>;
 }
 
 interface QuotaParts {
   readonly client: EC2Client;
   readonly stacks: readonly AssembledStack[];
-  /** The environment's name, by which its resources are tagged. */
+  /** The environment name, as in resource tags. */
   readonly environment: string;
 }
 
 const ENVIRONMENT_TAG = 'picl-idp:environment';
 const PAGES_MAX = 20;
 const PAGE_ITEMS = 500;
-/** Types that one quota counts together. */
+/** Instance families that count toward the On-Demand Standard vCPU quota. */
 const STANDARD_MACHINE = /^[acdhimrtz]\d/;
 
-/** Codes are recalled; AWS's own names of them tell whether they are right. */
+/** The quota codes were written from memory, so each is verified against the name that AWS returns. */
 const QUOTAS: readonly Quota[] = [
   {
     what: 'processors of standard machines',
@@ -89,9 +89,9 @@ async function findQuota(
   return using(new EC2Client({ region }), async (client) => {
     const parts = { client, stacks, environment };
     const needed = await quota.needed(parts);
-    if (needed === 0) return { subject, verdict: 'ok', detail: 'the templates want none' };
+    if (needed === 0) return { subject, verdict: 'ok', detail: 'not used by the templates' };
     const [used, allowed] = await Promise.all([quota.used(parts), readQuota(region, quota)]);
-    const detail = `wanted ${needed} at the most, ${used} used by others, allowed ${allowed}`;
+    const detail = `needs up to ${needed}, other resources use ${used}, the quota is ${allowed}`;
     if (needed + used <= allowed) return { subject, verdict: 'ok', detail };
     const remedy = `aws service-quotas request-service-quota-increase --region ${region} --service-code ${quota.service} --quota-code ${quota.code} --desired-value ${needed + used}`;
     return { subject, verdict: 'fault', detail, remedy };
@@ -103,9 +103,9 @@ async function readQuota(region: string, { service, code, called }: Quota): Prom
   return using(new quotas.ServiceQuotasClient({ region }), async (client) => {
     const get = new quotas.GetServiceQuotaCommand({ ServiceCode: service, QuotaCode: code });
     const { Quota: quota } = await client.send(get, bounded());
-    if (quota?.Value === undefined) throw new Error(`AWS gives no value of ${service} ${code}`);
+    if (quota?.Value === undefined) throw new Error(`AWS returned no value for quota ${service} ${code}`);
     if (quota.QuotaName?.includes(called) === false) {
-      throw new Error(`${service} ${code} is "${quota.QuotaName}", wanted: ${called}`);
+      throw new Error(`${service} ${code} is "${quota.QuotaName}", expected: ${called}`);
     }
     return quota.Value;
   });
@@ -143,7 +143,7 @@ async function processorsOfOthers({ client, environment }: QuotaParts): Promise<
     if (next === undefined) return processors;
     token = next;
   }
-  throw new Error(`the region has more than ${PAGES_MAX * PAGE_ITEMS} machines`);
+  throw new Error(`the region has more than ${PAGES_MAX * PAGE_ITEMS} instances`);
 }
 
 function isOthers({ Tags: tags = [] }: { Tags?: { Key?: string; Value?: string }[] }, environment: string): boolean {

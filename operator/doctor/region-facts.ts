@@ -1,4 +1,4 @@
-/** Checks what templates state about an account and its regions: zones, types of machines, lists of addresses, images. */
+/** Verifies the templates' assumptions about each region: Availability Zones, instance types, prefix lists and AMIs. */
 
 import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
 import { bounded, using } from '../../app/operator/aws.ts';
@@ -18,7 +18,7 @@ const PREFIX_LIST = /"(?:Destination|Source)PrefixListId":"(pl-[0-9a-f]+)"/g;
 const SSM_IMAGE = 'ssm:';
 const MIB_A_GIB = 1024;
 
-/** Zone names differ between accounts: the ring's racks are zone ids, but machines are placed by zone name. */
+/** AZ names map to different AZ ids in each account. Cassandra racks use the id, but instances are placed by name. */
 const zones: Lookup = async (client, { region }) => {
   const subject = `zones ${region.name}`;
   const { DescribeAvailabilityZonesCommand } = (await import('@aws-sdk/client-ec2')).default;
@@ -30,17 +30,17 @@ const zones: Lookup = async (client, { region }) => {
     return { subject, verdict: 'ok', detail: stated.sort().join(', ') };
   }
   const detail = wrong
-    .map(({ name, id }) => `${name} is ${ids.get(name) ?? 'unknown'}, the templates say ${id}`)
+    .map(({ name, id }) => `${name} is ${ids.get(name) ?? 'unknown'}, but the templates use ${id}`)
     .join('; ');
   const right = [...ids].map(([name, id]) => `${name} ${id}`).join(', ');
-  return { subject, verdict: 'fault', detail, remedy: `put the account's own zones into the configuration: ${right}` };
+  return { subject, verdict: 'fault', detail, remedy: `configure this account's Availability Zones: ${right}` };
 };
 
 const prefixLists: Lookup = async (client, { region: { name: region }, stacks }) => {
   const subject = `address list of S3 ${region}`;
   const text = JSON.stringify(stacks.map(({ template }) => template.Resources));
   const stated = [...new Set([...text.matchAll(PREFIX_LIST)].map(([, id = '']) => id))];
-  if (stated.length === 0) return { subject, verdict: 'ok', detail: 'the templates state none' };
+  if (stated.length === 0) return { subject, verdict: 'ok', detail: 'not used by the templates' };
   const { DescribeManagedPrefixListsCommand } = (await import('@aws-sdk/client-ec2')).default;
   const name = `com.amazonaws.${region}.s3`;
   const describe = new DescribeManagedPrefixListsCommand({ Filters: [{ Name: 'prefix-list-name', Values: [name] }] });
@@ -48,12 +48,12 @@ const prefixLists: Lookup = async (client, { region: { name: region }, stacks })
   const real = lists.map(({ PrefixListId: id }) => id ?? '');
   const wrong = stated.filter((id) => !real.includes(id));
   if (wrong.length === 0) return { subject, verdict: 'ok', detail: stated.join(', ') };
-  const detail = `the templates say ${wrong.join(', ')}, ${name} is ${real.join(', ') || 'not there'}`;
+  const detail = `the templates use ${wrong.join(', ')}, but ${name} is ${real.join(', ') || 'missing'}`;
   return {
     subject,
     verdict: 'fault',
     detail,
-    remedy: "put the region's own list into the facts of AWS that templates use",
+    remedy: "correct the region's S3 prefix list id in the AWS facts that the templates use",
   };
 };
 
@@ -61,7 +61,7 @@ const images: Lookup = async (client, { region: { name: region }, stacks }) => {
   const subject = `machine images ${region}`;
   const stated = [...new Set(machineGroups(stacks).flatMap(({ imageId }) => imageId ?? []))];
   const ids = stated.filter((id) => id.startsWith('ami-'));
-  if (ids.length === 0) return { subject, verdict: 'ok', detail: 'the deploy itself bakes them' };
+  if (ids.length === 0) return { subject, verdict: 'ok', detail: 'baked during the deploy' };
   const remedy = `${BAKE_COMMAND}, then npm run synth`;
   if (ids.some(isPlaceholderImage)) return { subject, verdict: 'fault', detail: 'not baked yet', remedy };
   const { DescribeImagesCommand } = (await import('@aws-sdk/client-ec2')).default;
@@ -76,34 +76,34 @@ const images: Lookup = async (client, { region: { name: region }, stacks }) => {
   return { subject, verdict: 'fault', detail, remedy };
 };
 
-/** The image that recipes begin with, by the parameter in which its maker publishes it. */
+/** Checks that the SSM parameter for each image recipe's parent AMI exists. */
 const parentImages: Lookup = async (_client, { region: { name: region }, stacks }) => {
   const subject = `parent of machine images ${region}`;
   const parents = resourcesOf(stacks, 'AWS::ImageBuilder::ImageRecipe').map(
     ({ resource }) => resource.Properties?.['ParentImage'],
   );
   const names = [...new Set(parents.map(String))].filter((parent) => parent.startsWith(SSM_IMAGE));
-  if (names.length === 0) return { subject, verdict: 'ok', detail: 'the templates bake none' };
+  if (names.length === 0) return { subject, verdict: 'ok', detail: 'the templates bake no images' };
   const { GetParametersCommand, SSMClient } = (await import('@aws-sdk/client-ssm')).default;
   return using(new SSMClient({ region }), async (client): Promise<Finding> => {
     const get = new GetParametersCommand({ Names: names.map((name) => name.slice(SSM_IMAGE.length)) });
     const { InvalidParameters: invalid = [] } = await client.send(get, bounded());
     if (invalid.length === 0) return { subject, verdict: 'ok', detail: names.join(', ') };
-    const detail = `nobody publishes ${invalid.join(', ')}`;
+    const detail = `SSM parameter not found: ${invalid.join(', ')}`;
     return {
       subject,
       verdict: 'fault',
       detail,
-      remedy: 'put a date that its maker published into the pins of the images',
+      remedy: 'pin the parent image to a date that its vendor has published',
     };
   });
 };
 
-/** Whether machines are as the rules and services count on, and are to be had in each of our zones. */
+/** Checks that each instance type has the expected vCPUs and memory, and is offered in every configured AZ. */
 const instanceTypes: Lookup = async (client, { region, stacks }) => {
   const subject = `instance types ${region.name}`;
   const types = [...new Set(machineGroups(stacks).map(({ instanceType }) => instanceType))].sort();
-  if (types.length === 0) return { subject, verdict: 'ok', detail: 'the templates have no machine' };
+  if (types.length === 0) return { subject, verdict: 'ok', detail: 'the templates have no instances' };
   const { DescribeInstanceTypeOfferingsCommand, DescribeInstanceTypesCommand } = (await import('@aws-sdk/client-ec2'))
     .default;
   const describe = new DescribeInstanceTypesCommand({ InstanceTypes: types as _InstanceType[] });
@@ -119,15 +119,15 @@ const instanceTypes: Lookup = async (client, { region, stacks }) => {
     const stated = INSTANCE_TYPES[type];
     const gib = (memory?.SizeInMiB ?? 0) / MIB_A_GIB;
     if (stated === undefined || (stated.vcpus === cpu?.DefaultVCpus && stated.memoryGiB === gib)) return [];
-    return [`${type} has ${cpu?.DefaultVCpus} processors and ${gib} GiB, not ${stated.vcpus} and ${stated.memoryGiB}`];
+    return [`${type} has ${cpu?.DefaultVCpus} vCPUs and ${gib} GiB, expected ${stated.vcpus} and ${stated.memoryGiB}`];
   });
   const away = types.flatMap((type) =>
     region.zones
       .filter(({ id }) => !offered.some((one) => one.InstanceType === type && one.Location === id))
-      .map(({ id }) => `${type} is not to be had in ${id}`),
+      .map(({ id }) => `${type} is not offered in ${id}`),
   );
   if (unlike.length + away.length === 0) return { subject, verdict: 'ok', detail: types.join(', ') };
-  const remedy = 'put another type or zone into the configuration, or the right facts into those of AWS';
+  const remedy = 'configure another instance type or Availability Zone, or correct INSTANCE_TYPES';
   return { subject, verdict: 'fault', detail: [...unlike, ...away].join('; '), remedy };
 };
 

@@ -1,4 +1,4 @@
-/** Finds ring nodes that are down, and for how long each has been. */
+/** Finds Cassandra nodes that are down, and for how long. */
 
 import { HINT_WINDOW_MS } from '../../app/cassandra-node/configuration/description.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
@@ -14,11 +14,12 @@ export async function findNodes(session: RingSession, target: RingTarget): Promi
   const { nodes } = target.plan;
   const silent = await silentNodes(session, { nodes, clock: systemClock });
   if (silent.length > 0) return silentFinding(silent, target);
-  return { subject: 'ring nodes', verdict: 'ok', detail: `${nodes.length} give signs of life` };
+  return { subject: 'ring nodes', verdict: 'ok', detail: `${nodes.length} are sending heartbeats` };
 }
 
 /**
- * Reports silent nodes, and which need a repair: others keep missed writes for some hours only. Once a node is back, `ring status` says what it missed.
+ * Reports nodes without a heartbeat. Nodes that have been down for longer than the hint window also need a repair. Once
+ * a node is back, `ring status` shows what it missed.
  */
 export async function silentFinding(
   silent: readonly PlannedNode[],
@@ -33,17 +34,20 @@ export async function silentFinding(
     return `${name} at ${address}${ms === undefined ? '' : ` for ${(ms / HOUR_MS).toFixed(1)} h`}`;
   });
   const late = silent.filter(({ address }) => (awayMs.get(address) ?? 0) > HINT_WINDOW_MS).map(({ name }) => name);
-  const raise = `${initCommand(target)} raises those without a machine, and says what the others lack`;
-  const repair = `; writes were kept for ${HINTS_HOURS} h: repair ${late.join(', ')} before clients are served there again, as docs/ring-operation.md says`;
+  const raise = `${initCommand(target)} starts nodes that have no instance and diagnoses the others`;
+  const repair = `; hints are kept for only ${HINTS_HOURS} h: repair ${late.join(', ')} before serving clients there again (see docs/ring-operation.md)`;
   return {
     subject: 'ring nodes',
     verdict: 'fault',
-    detail: `no sign of life of ${texts.join(', ')}`,
+    detail: `no heartbeat from ${texts.join(', ')}`,
     remedy: late.length === 0 ? raise : raise + repair,
   };
 }
 
-/** How long each node has been away, by address. The longest report counts: a node that has restarted itself reports short absences. */
+/**
+ * Returns each node's downtime in ms, by address. Uses the longest value that any peer reports, because a restarted
+ * peer underreports it.
+ */
 async function timesAway(
   { openHosts }: Pick<RingTarget, 'openHosts'>,
   others: readonly PlannedNode[],

@@ -1,4 +1,4 @@
-/** Finds ring nodes whose repair is late: others forget deletions before it comes. */
+/** Finds Cassandra nodes whose repair is overdue. A repair must run before tombstones expire. */
 
 import { REPAIR_DAYS_MAX } from '../../app/cassandra-node/repair/records.ts';
 import type { RingTarget } from '../cluster/target.ts';
@@ -20,11 +20,12 @@ export async function findRepairs({
   const late = told.filter(({ days = 0 }) => days > REPAIR_DAYS_MAX);
   if (late.length > 0) {
     const detail = `not repaired: ${late.map(({ name, days }) => `${name} for ${days} days`).join(', ')}`;
-    const remedy = `npx picl-idp ring repair ${named}, before deletions are forgotten after ten days`;
+    const remedy = `run npx picl-idp ring repair ${named} before tombstones expire (ten days)`;
     return { subject, verdict: 'fault', detail, remedy };
   }
   const untold = told.filter(({ days }) => days === undefined).map(({ name }) => name);
-  if (untold.length > 0) return { subject, verdict: 'ok', detail: `${untold.join(', ')} noted none yet; none is late` };
+  if (untold.length > 0)
+    return { subject, verdict: 'ok', detail: `no repair recorded yet for ${untold.join(', ')}; none is overdue` };
   const days = Math.max(...told.map((one) => one.days ?? 0));
-  return { subject, verdict: 'ok', detail: `each ring node was repaired within the last ${days + 1} days` };
+  return { subject, verdict: 'ok', detail: `every Cassandra node was repaired within the last ${days + 1} days` };
 }

@@ -1,4 +1,4 @@
-/** Whether the ring is up, and as planned: its nodes, replication, roles, rights and schema. */
+/** Checks that the Cassandra cluster is up and matches its plan: nodes, replication, roles, permissions and schema. */
 
 import { LoginRefused, RingAtFault } from '../../app/operator/cluster/connect-fault.ts';
 import { locationFaults } from '../../app/operator/cluster/locations.ts';
@@ -41,7 +41,7 @@ export const ringCheck: Check = {
   },
 };
 
-/** Checks everything about a ring; when no ring node answers, finds why. */
+/** Runs all cluster checks, or reports why no connection could be opened. */
 export async function findRing(target: RingTarget): Promise<readonly Finding[]> {
   let session: RingSession;
   try {
@@ -56,15 +56,18 @@ export async function findRing(target: RingTarget): Promise<readonly Finding[]> 
   }
 }
 
-/** Before the first deploy there is no ring, and most machines cannot reach it: neither is a fault. */
+/**
+ * An unreachable cluster is inconclusive: it does not exist before the first deploy, and most hosts have no route to
+ * it.
+ */
 function unreached(error: unknown, target: RingTarget): Finding {
   const { contact } = target;
   const subject = `ring at ${contact.host}:${contact.port}`;
-  const remedy = `a new ring: ${initCommand(target)}; else put the password that the role has into its secret`;
+  const remedy = `for a new cluster, run ${initCommand(target)}; otherwise store the role's current password in its secret`;
   return refusal(error, { subject, remedy }) ?? { subject, verdict: 'cannot-tell', detail: explain(error) };
 }
 
-/** Why a login failed although a ring node answered. @param remedy for a password that is refused. */
+/** Reports a failed login to a reachable node. @param remedy the fix for a rejected password. */
 function refusal(error: unknown, { subject, remedy }: { subject: string; remedy: string }): Finding | undefined {
   if (error instanceof LoginRefused) return { subject, verdict: 'fault', detail: error.message, remedy };
   if (!(error instanceof RingAtFault)) return undefined;
@@ -102,7 +105,7 @@ async function findAll(target: RingTarget, session: RingSession): Promise<readon
 async function findLocations(session: RingSession, plan: RingTarget['plan']): Promise<readonly Finding[]> {
   const subject = 'ring places';
   const faults = await locationFaults(session, plan);
-  if (faults.length === 0) return [{ subject, verdict: 'ok', detail: 'data centres and racks are as planned' }];
+  if (faults.length === 0) return [{ subject, verdict: 'ok', detail: 'data centers and racks match the plan' }];
   return faults.map(({ what, remedy }) => ({ subject, verdict: 'fault', detail: what, remedy }));
 }
 
@@ -115,7 +118,7 @@ async function findKeyspace(
   const text = replicationText(wanted);
   if (isReplicated(found, wanted)) return { subject, verdict: 'ok', detail: `replicas ${text}` };
   const remedy = keepsReplicas(name, found) ? KEPT_REPLICAS : initCommand(target);
-  return { subject, verdict: 'fault', detail: `${describeReplication(found)}, planned is ${text}`, remedy };
+  return { subject, verdict: 'fault', detail: `${describeReplication(found)}, expected ${text}`, remedy };
 }
 
 async function findRole(
@@ -125,8 +128,8 @@ async function findRole(
   const subject = `ring role ${role}`;
   const fault = (detail: string): Finding => ({ subject, verdict: 'fault', detail, remedy: initCommand(target) });
   const standing = await roleStateOf(session, login.username);
-  if (standing === undefined) return fault('is not there, or may not log in');
-  if (standing.isSuperuser) return fault('is a superuser, and may do everything');
+  if (standing === undefined) return fault('does not exist or cannot log in');
+  if (standing.isSuperuser) return fault('is a superuser');
   try {
     await (await openRingSession(target.contact, newestOf(login))).close();
   } catch (error) {
@@ -138,11 +141,11 @@ async function findRole(
   const rights = (among: typeof missing) =>
     among.map(({ permission, resource }) => `${permission} on ${resource}`).join(', ');
   if (missing.length > 0) return fault(`lacks ${rights(missing)}`);
-  if (excess.length > 0) return fault(`may do what it need not: ${rights(excess)}`);
-  return { subject, verdict: 'ok', detail: 'logs in, and may do what it must and no more' };
+  if (excess.length > 0) return fault(`has excess permissions: ${rights(excess)}`);
+  return { subject, verdict: 'ok', detail: 'can log in and has exactly the required permissions' };
 }
 
-/** The session that asks may have logged in with the password before. */
+/** Tests the newest password separately, because the current session may have fallen back to the previous one. */
 async function findOperator(target: RingTarget): Promise<Finding> {
   const subject = 'ring role operator';
   const login = await target.login('operator');
@@ -155,15 +158,15 @@ async function findOperator(target: RingTarget): Promise<Finding> {
       return refused;
     }
   }
-  return { subject, verdict: 'ok', detail: 'logs in with the newest password of its secret' };
+  return { subject, verdict: 'ok', detail: 'can log in with the newest password in its secret' };
 }
 
 async function findDefaultSuperuser(session: RingSession, target: RingTarget): Promise<Finding> {
   const subject = `ring role ${DEFAULT_SUPERUSER}`;
   if ((await roleStateOf(session, DEFAULT_SUPERUSER)) === undefined)
-    return { subject, verdict: 'ok', detail: 'is gone' };
+    return { subject, verdict: 'ok', detail: 'has been removed' };
   const remedy = initCommand(target);
-  return { subject, verdict: 'fault', detail: 'is there, and everybody knows its password', remedy };
+  return { subject, verdict: 'fault', detail: 'still exists, and its default password is public', remedy };
 }
 
 async function findOtherRoles(session: RingSession, logins: RingLogins): Promise<readonly Finding[]> {
@@ -173,7 +176,7 @@ async function findOtherRoles(session: RingSession, logins: RingLogins): Promise
   return others.map((role) => ({
     subject,
     verdict: 'fault',
-    detail: `role ${role} is not planned`,
+    detail: `unexpected role ${role}`,
     remedy: otherRoleRemedy(role),
   }));
 }
@@ -182,21 +185,23 @@ async function findSchema(session: RingSession, { plan, named }: RingTarget): Pr
   const subject = 'ring schema';
   const addresses = plan.nodes.map(({ address }) => address);
   const disagreement = await schemaDisagreement(session, addresses);
-  const remedy = `nodes agree within seconds of being up: raise those that are down; restart those that still disagree: ${rollCommand({ named })}`;
+  const remedy = `running nodes agree within seconds: start any that are down, then restart any that still disagree: ${rollCommand({ named })}`;
   const agreement: readonly Finding[] =
-    disagreement === undefined ? [] : [{ subject, verdict: 'fault', detail: `is not one: ${disagreement}`, remedy }];
+    disagreement === undefined
+      ? []
+      : [{ subject, verdict: 'fault', detail: `schema disagreement: ${disagreement}`, remedy }];
   try {
     await checkSchema(session);
-    return [...agreement, { subject, verdict: 'ok', detail: 'this release can live with it' }];
+    return [...agreement, { subject, verdict: 'ok', detail: 'compatible with this release' }];
   } catch (error) {
     if (!(error instanceof SchemaRefused)) throw error;
-    // The store's remedy names the command without the ring.
+    // The storage layer suggests the command without its target, so append the target.
     const toRun = error.remedy.replace(/^run (picl-idp cluster \w+)$/, `npx $1 ${named}`);
     return [...agreement, { subject, verdict: 'fault', detail: error.what, remedy: toRun }];
   }
 }
 
-/** A fence is intended, so it is no fault; it is reported because it explains refusals and 503s. */
+/** A fence is deliberate, so the check passes. It is reported because it explains rejected requests and 503s. */
 async function findFences(session: RingSession): Promise<Finding> {
   const rows = await session.read("SELECT region, fenced, at FROM picl.fences WHERE scope = 'all'");
   const fence = activeFence(rows, await regionsWithRows(session));

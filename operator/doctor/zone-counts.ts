@@ -1,4 +1,4 @@
-/** Whether balancers count the healthy machines of each zone by themselves, as alarms on a zone without machines need it. */
+/** Checks that load balancers report healthy targets per Availability Zone, which the empty-AZ alarms depend on. */
 
 import type { CloudWatchClient, Metric } from '@aws-sdk/client-cloudwatch';
 import { bounded } from '../../app/operator/aws.ts';
@@ -8,8 +8,8 @@ const ZONE = 'AvailabilityZone';
 const MINUTES_LOOKED_AT = 15;
 
 /**
- * Healthy machines by zone must be those in the zone. AWS does not say whether a balancer that crosses zones counts all of them for each
- * zone: then the alarm on a zone without machines would never ring.
+ * AWS does not document whether a cross-zone load balancer counts all targets in each AZ's metric. If it does, the
+ * alarm for an AZ without healthy instances can never fire.
  */
 export async function findZoneCounts(
   client: CloudWatchClient,
@@ -26,23 +26,23 @@ export async function findZoneCounts(
   const zones = byZone.filter((metric) => groupOf(metric) === groupOf(first));
   const [all, ...each] = await Promise.all([whole, ...zones].map((metric) => averageOf(client, metric)));
   if (all === undefined || each.includes(undefined) || zones.length < 2 || all < zones.length) {
-    return [{ subject, verdict: 'cannot-tell', detail: 'too few machines have been healthy for long enough' }];
+    return [{ subject, verdict: 'cannot-tell', detail: 'too few instances have been healthy for long enough' }];
   }
   if (each.some((count) => Number(count) < all)) {
-    return [{ subject, verdict: 'ok', detail: 'each zone has its own machines counted' }];
+    return [{ subject, verdict: 'ok', detail: 'healthy instances are counted per Availability Zone' }];
   }
-  const detail = `each zone has all ${Math.round(all)} machines counted, so no alarm rings when one has none left`;
+  const detail = `every Availability Zone reports all ${Math.round(all)} instances, so no alarm fires when one zone has none`;
   return [
     {
       subject,
       verdict: 'fault',
       detail,
-      remedy: 'look at the machines of each zone yourself: targets, in docs/runbook.md',
+      remedy: 'check the instances in each Availability Zone manually with `targets` (see docs/runbook.md)',
     },
   ];
 }
 
-/** The average of the last minutes; nothing when none was sent. */
+/** Returns the metric's recent average, or undefined if there are no data points. */
 async function averageOf(client: CloudWatchClient, metric: Metric): Promise<number | undefined> {
   const { GetMetricStatisticsCommand } = (await import('@aws-sdk/client-cloudwatch')).default;
   const now = Date.now();

@@ -1,13 +1,13 @@
-/** `picl-idp keys authorities`: the steps by which authorities are replaced. */
+/** Defines `picl-idp keys authorities`, which rotates the certificate authorities (CAs). */
 
 import { Command } from 'commander';
 import { type Endpoint, jsonOption } from '../../app/operator/options.ts';
 import { contactOption, ringOption } from '../options.ts';
 
 const STEPS = {
-  prepare: 'Makes the next authorities, which machines trust beside those that sign.',
-  promote: 'Has the next authorities sign, and makes new certificates of theirs.',
-  retire: 'Has machines trust the authorities before no more.',
+  prepare: 'Creates the next CAs and trusts them alongside the current ones.',
+  promote: 'Makes the next CAs current and reissues all certificates.',
+  retire: 'Removes trust in the previous CAs.',
 } as const;
 export type AuthoritiesStep = keyof typeof STEPS;
 
@@ -19,11 +19,11 @@ interface AuthoritiesOptions {
 
 export function authoritiesCommand(): Command {
   const command = new Command('authorities').description(
-    'Replaces the authorities that sign certificates of the ring and of the logs: prepare, promote, retire.',
+    'Rotates the certificate authorities (CAs) for Cassandra and log shipping: prepare, promote, retire.',
   );
   command
     .command('show')
-    .description('Lists the authorities, until when they hold, and which step is next.')
+    .description('Lists each CA with its expiry date and next rotation step.')
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
     .addOption(jsonOption())
@@ -44,7 +44,7 @@ export function authoritiesCommand(): Command {
       .addOption(jsonOption())
       .addHelpText(
         'after',
-        '\nIt refuses while a machine would be locked out, and says what is missing. Run it again whenever it was stopped.',
+        '\nFails with the reason if the step would lock out an instance. Safe to run again after an interruption.',
       )
       .action(async (environment: string | undefined, { json, ring, contact }: AuthoritiesOptions) => {
         const [{ openKeysTarget }, { openTarget }, { takeStep }] = await Promise.all([

@@ -1,7 +1,7 @@
 /**
- * Replacing the authorities of the ring and of the logs, in three steps: machines trust the next one beside the one that signs (`prepare`), it
- * signs (`promote`), and nobody trusts the one before any more (`retire`). Each step can be stopped and run again, also by somebody else: what is
- * done is read from the secrets.
+ * Rotates the Cassandra and log-shipping CAs in three steps: `prepare` adds trust in the next CA, `promote` issues
+ * certificates from it, and `retire` removes trust in the previous CA. Progress is derived from the secrets, so any
+ * operator can resume an interrupted step.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -22,24 +22,30 @@ import type { SecretStore } from './secret-store.ts';
 export interface AuthoritiesParts {
   readonly secrets: readonly DeclaredSecret[];
   readonly store: SecretStore;
-  /** In the names of authorities. */
+  /** Used in the CAs' common names. */
   readonly environment: string;
   readonly now: () => number;
-  /** What a ring node uses now; undefined for one that the ring does not have. @throws Error that says why it does not answer */
+  /**
+   * Returns the certificates that a Cassandra node has loaded, or undefined if it is not in the cluster.
+   * @throws Error if the node does not respond.
+   */
   readonly usedBy: (ringNode: string) => Promise<UsedCertificates | undefined>;
-  /** Why the secrets of the ring's roles must not be written now: the ring may have a password that only their previous version has. */
+  /**
+   * Returns an error message if a password rotation is unfinished. Cassandra may then use a password that exists only
+   * in a secret's previous version, which another write would displace.
+   */
   readonly pendingPasswords: () => Promise<string | undefined>;
-  /** Machines that run since before a moment, and read a role's secret when they started. */
+  /** Lists a role's instances launched before the given time. Instances read the role's secret at startup. */
   readonly startedBefore: (role: string, moment: number) => Promise<readonly string[]>;
   /** Called for each secret that was written. */
   readonly onWritten: (secret: DeclaredSecret, what: string) => void;
 }
 
-/** Log routers read their certificate again within hours, machines that send lines within a day. */
+/** Log routers reload their certificate within hours, and log agents within a day. */
 const LOGS_MS = 25 * 3_600_000;
 const HOUR_MS = 3_600_000;
 
-/** The authorities' secrets, by their names: `nodes` and `clients` of the ring, `log-authority`. */
+/** Reads all CA secrets: Cassandra's `nodes` and `clients`, and `log-authority`. */
 export async function readAuthorities({
   secrets,
   store,
@@ -49,13 +55,13 @@ export async function readAuthorities({
   return authorities;
 }
 
-/** Makes the next authorities, and has every secret trust them. */
+/** Creates the next CAs and adds them to every trust bundle. */
 export async function prepareAuthorities(parts: AuthoritiesParts): Promise<void> {
   const { store, environment, now, onWritten } = parts;
   const authorities = await readAuthorities(parts);
   refuseUnless(
     [...authorities.values()].every(({ previousPem }) => previousPem === undefined),
-    'the authorities before are still trusted: first run `keys authorities retire`',
+    'the previous CAs are still trusted: run `keys authorities retire` first',
   );
   await refusePendingPasswords(parts);
   for (const [secret, authority] of authorities) {
@@ -65,71 +71,71 @@ export async function prepareAuthorities(parts: AuthoritiesParts): Promise<void>
         ? await createLogAuthority(environment, now())
         : await createAuthority(`picl-idp ${environment} ring ${secret.shortName}`, now());
     await store.replace(secret, { ...authority, next });
-    onWritten(secret, 'has its next authority');
+    onWritten(secret, 'created the next CA');
   }
   await giveTrust(parts);
 }
 
-/** Has the next authorities sign, and gives machines certificates of theirs. */
+/** Makes the next CAs current and reissues all certificates from them. */
 export async function promoteAuthorities(parts: AuthoritiesParts): Promise<void> {
   const { secrets, store, environment, now, onWritten } = parts;
   const authorities = await readAuthorities(parts);
   refuseUnless(
     [...authorities.values()].every(({ next, previousPem }) => (next ?? previousPem) !== undefined),
-    'there is no next authority: first run `keys authorities prepare`',
+    'there is no next CA: run `keys authorities prepare` first',
   );
   if ([...authorities.values()].some(({ next }) => next !== undefined)) await refuseUntilTrusted(parts);
   for (const [secret, authority] of authorities) {
     if (authority.next === undefined) continue;
     await store.replace(secret, { ...authority.next, previousPem: authority.certificatePem });
-    onWritten(secret, 'signs with its next authority');
+    onWritten(secret, 'promoted the next CA');
   }
   for (const secret of secrets.filter(hasCertificates)) {
     if (await isOfNewest(secret, parts)) continue;
     await store.replace(secret, await makeValue(secret, { store, environment, now, secrets }));
-    onWritten(secret, 'has certificates of the next authority');
+    onWritten(secret, 'issued certificates from the new CA');
   }
 }
 
-/** Takes the authorities before out of every secret. */
+/** Removes the previous CAs from every secret. */
 export async function retireAuthorities(parts: AuthoritiesParts): Promise<void> {
   const { store, onWritten } = parts;
   const authorities = await readAuthorities(parts);
   refuseUnless(
     [...authorities.values()].every(({ next }) => next === undefined),
-    'the next authority does not sign yet: first run `keys authorities promote`',
+    'the next CA has not been promoted: run `keys authorities promote` first',
   );
   await refusePendingPasswords(parts);
   if ([...authorities.values()].some(({ previousPem }) => previousPem !== undefined)) await refuseUntilReplaced(parts);
   for (const [secret, { previousPem, ...authority }] of authorities) {
     if (previousPem === undefined) continue;
     await store.replace(secret, authority);
-    onWritten(secret, 'has one authority');
+    onWritten(secret, 'removed the previous CA');
   }
   await giveTrust(parts);
 }
 
-/** Before an authority is trusted no more, nobody may show certificates of it. */
+/** Throws while any instance may still present a certificate from the previous CA. */
 async function refuseUntilReplaced(parts: AuthoritiesParts): Promise<void> {
   for (const secret of parts.secrets.filter(hasCertificates)) {
     const isNew = await isOfNewest(secret, parts);
     refuseUnless(
       isNew,
-      `${secret.name} has a certificate of the authority before: run \`keys authorities promote\` again`,
+      `${secret.name} still has a certificate from the previous CA: run \`keys authorities promote\` again`,
     );
   }
   await refuseUntilTakenUp(parts);
   await refuseUntilLogsFollow(parts);
 }
 
-/** Writes into each secret which authorities to trust, and leaves the rest of it as it is. */
+/** Updates the trust bundle in each secret and preserves its other fields. */
 async function giveTrust(parts: AuthoritiesParts): Promise<void> {
   const trusted = await trustedBy(parts);
   for (const secret of parts.secrets) {
     const change = await trustChange(secret, { store: parts.store, trusted });
     if (change === undefined) continue;
     await parts.store.replace(secret, change);
-    parts.onWritten(secret, 'trusts what it must');
+    parts.onWritten(secret, 'updated the trusted CAs');
   }
 }
 
@@ -140,7 +146,7 @@ async function trustedBy(parts: Pick<AuthoritiesParts, 'secrets' | 'store'>): Pr
   return Object.fromEntries(entries) as Trusted;
 }
 
-/** @returns the value with the authorities that it must trust; undefined when it has them, or trusts none. */
+/** @returns the secret's value with an updated trust bundle, or undefined if no change is needed. */
 async function trustChange(
   secret: DeclaredSecret,
   { store, trusted }: { readonly store: SecretStore; readonly trusted: Trusted },
@@ -162,7 +168,7 @@ async function trustChange(
   }
 }
 
-/** Whether a secret's certificates were signed by the authorities that sign now. */
+/** Whether the current CAs issued the secret's certificates. */
 async function isOfNewest(secret: DeclaredSecret, parts: AuthoritiesParts): Promise<boolean> {
   const authorities = new Map([...(await readAuthorities(parts))].map(([{ shortName }, one]) => [shortName, one]));
   const isSigned = (certificatePem: string, by: string) =>
@@ -175,7 +181,7 @@ async function isOfNewest(secret: DeclaredSecret, parts: AuthoritiesParts): Prom
   return isSigned(internode.certificatePem, 'nodes') && isSigned(clients.certificatePem, 'clients');
 }
 
-/** Before the next authority signs, whoever meets its certificates has to trust it. */
+/** Throws until every TLS peer trusts the next CA. */
 async function refuseUntilTrusted(parts: AuthoritiesParts): Promise<void> {
   const { secrets, store, startedBefore } = parts;
   const trusted = await trustedBy(parts);
@@ -183,7 +189,7 @@ async function refuseUntilTrusted(parts: AuthoritiesParts): Promise<void> {
     const change = await trustChange(secret, { store, trusted });
     refuseUnless(
       change === undefined,
-      `${secret.name} does not trust the next authority: run \`keys authorities prepare\` again`,
+      `${secret.name} does not trust the next CA: run \`keys authorities prepare\` again`,
     );
   }
   await refuseUntilTakenUp(parts);
@@ -191,13 +197,13 @@ async function refuseUntilTrusted(parts: AuthoritiesParts): Promise<void> {
     const machines = await startedBefore(secret.shortName, await store.changedAt(secret));
     refuseUnless(
       machines.length === 0,
-      `${machines.join(', ')} (${secret.shortName}) started before ${secret.name} had the next authority: replace them by an instance refresh first`,
+      `${machines.join(', ')} (${secret.shortName}) started before the next CA was added to ${secret.name}: run an instance refresh first`,
     );
   }
   await refuseUntilLogsFollow(parts);
 }
 
-/** Ring nodes take up their secret one after the other. */
+/** Throws until every Cassandra node has loaded its newest secret. Nodes reload one at a time. */
 async function refuseUntilTakenUp({ secrets, store, usedBy }: AuthoritiesParts): Promise<void> {
   const late: string[] = [];
   for (const secret of secrets.filter(({ kind }) => kind === 'ring-node')) {
@@ -212,7 +218,7 @@ async function refuseUntilTakenUp({ secrets, store, usedBy }: AuthoritiesParts):
   }
   refuseUnless(
     late.length === 0,
-    `${late.join(', ')} did not take up the newest secret yet, which happens within half an hour: run this again then`,
+    `the newest secret is not yet loaded on ${late.join(', ')}: this takes up to 30 minutes, so try again later`,
   );
 }
 
@@ -221,12 +227,12 @@ async function refusePendingPasswords({ pendingPasswords }: AuthoritiesParts): P
   if (pending !== undefined) throw new ClusterRefused(pending);
 }
 
-/** Nobody can ask the machines that send lines: time has to do. */
+/** Log agents cannot be queried, so this throws until their reload interval has passed. */
 async function refuseUntilLogsFollow({ secrets, store, now }: AuthoritiesParts): Promise<void> {
   for (const secret of secrets.filter(({ kind }) => kind === 'log-certificate')) {
     const waitMs = (await store.changedAt(secret)) + LOGS_MS - now();
     const hours = Math.ceil(waitMs / HOUR_MS);
-    refuseUnless(waitMs <= 0, `machines take up ${secret.name} within a day: run this again in ${hours} h`);
+    refuseUnless(waitMs <= 0, `instances take up to a day to reload ${secret.name}: try again in ${hours} h`);
   }
 }
 

@@ -1,26 +1,26 @@
-/** An authority as its secret has it, and what machines trust for it. */
+/** The schema of a certificate authority (CA) secret, and the trust bundle derived from it. */
 
 import { X509Certificate } from 'node:crypto';
 import * as z from 'zod';
 import { certifiedKeySchema } from '../../app/operator/keys/ring-certificates.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 
-/** An authority, and the one that replaces it or was replaced by it, while machines trust both. */
+/** The current CA and, during a rotation, the next or previous CA. */
 export const authoritySchema = z.strictObject({
   ...certifiedKeySchema.shape,
-  /** Trusted already, and signs nothing yet. */
+  /** The next CA, which is trusted but issues no certificates yet. */
   next: certifiedKeySchema.optional(),
-  /** The certificate of the one that signed before: what it signed may still be shown. */
+  /** The previous CA's certificate. Certificates that it issued may still be in use. */
   previousPem: certifiedKeySchema.shape.certificatePem.optional(),
 });
 export type Authority = z.infer<typeof authoritySchema>;
 
-/** What machines trust: one certificate, or two while one authority replaces another, the older one first. */
+/** Returns the PEM trust bundle: one certificate, or two during a rotation, oldest first. */
 export function trustedPem({ certificatePem, next, previousPem }: Authority): string {
   return [previousPem, certificatePem, next?.certificatePem].filter((pem) => pem !== undefined).join('\n');
 }
 
-/** When the authority that signs ends, in ms since 1970. */
+/** Returns the current CA's expiry time, in epoch ms. */
 export function endOf({ certificatePem }: Authority): number {
   return new X509Certificate(certificatePem).validToDate.getTime();
 }

@@ -1,4 +1,4 @@
-/** The certificates in an environment's secrets: when each was made, and when it ends. */
+/** Reads the validity periods of the certificates in an environment's secrets. */
 
 import { X509Certificate } from 'node:crypto';
 import { nodeSecretSchema } from '../../app/cassandra-node/configuration/node-secret.ts';
@@ -9,17 +9,17 @@ import type { SecretStore } from './secret-store.ts';
 const DAY_MS = 86_400_000;
 
 export interface CertificateLife {
-  /** When the first of a secret's certificates began to hold, and when the first of them ends; in ms since 1970. */
+  /** The earliest `notBefore` (`since`) and earliest `notAfter` (`until`) of a secret's certificates, in epoch ms. */
   readonly since: number;
   readonly until: number;
 }
 
-/** Whether a secret has certificates by which machines are known, made for two years. */
+/** Whether the secret holds instance certificates, which are valid for two years. */
 export function hasCertificates({ kind }: Pick<DeclaredSecret, 'kind'>): boolean {
   return kind === 'log-certificate' || kind === 'ring-node';
 }
 
-/** Reads a secret that has a value. @throws Error that names the secret, never its value. */
+/** The secret must have a value. @throws Error that includes the secret's name but never its value. */
 export async function readCertificateLife(
   secret: DeclaredSecret,
   store: Pick<SecretStore, 'read'>,
@@ -37,12 +37,12 @@ async function certificatesOf(secret: DeclaredSecret, store: Pick<SecretStore, '
   return [internode.certificatePem, clients.certificatePem];
 }
 
-/** Whole days until a moment; below 0 once it has passed. */
+/** Returns the number of full days until the given time; negative if it has passed. */
 export function daysUntil(moment: number, now: number): number {
   return Math.floor((moment - now) / DAY_MS);
 }
 
-/** A day as people write it, in UTC. */
+/** Formats a time as `YYYY-MM-DD` in UTC. */
 export function dayOf(moment: number): string {
   return new Date(moment).toISOString().slice(0, 10);
 }

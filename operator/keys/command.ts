@@ -1,4 +1,6 @@
-/** `picl-idp keys` in a checkout, which has environments: it also gives their secrets their first values. */
+/**
+ * Extends `picl-idp keys` with the subcommands that need a checkout's environments: `init`, `renew` and `authorities`.
+ */
 
 import { Command, Option } from 'commander';
 import { keysCommand } from '../../app/operator/keys/command.ts';
@@ -9,7 +11,7 @@ import type { InitOptions } from './init.ts';
 import type { PasswordsOptions } from './passwords.ts';
 import type { RenewOptions } from './renew.ts';
 
-/** On AWS key sets are in secrets: each step of a rotation reads one into a file, and writes it back. */
+/** On AWS, key sets are stored in Secrets Manager, so each rotation step downloads, edits and uploads one. */
 const ON_AWS = `
 An environment has two key sets: idp-key-set signs certificates, token-key-set signs access tokens. Each step of a rotation on AWS:
   (umask 077; aws secretsmanager get-secret-value --secret-id picl-idp/ENV/token-key-set \\
@@ -17,11 +19,11 @@ An environment has two key sets: idp-key-set signs certificates, token-key-set s
   npx picl-idp keys prepare --file keys.json
   aws secretsmanager put-secret-value --secret-id picl-idp/ENV/token-key-set --secret-string file://keys.json
   shred -u keys.json
-Then replace the keysigners of each region by an instance refresh.`;
+Then run an instance refresh for the keysigners in each region.`;
 
 export function keysOfEnvironmentsCommand(): Command {
   return keysCommand(initCommand(), renewCommand(), authoritiesCommand())
-    .description("Fills an environment's secrets, and rotates the keys that sign, in a key set file.")
+    .description("Initializes an environment's secrets, and rotates the signing keys in a key set file.")
     .addHelpText('after', ON_AWS);
 }
 
@@ -33,14 +35,12 @@ interface RenewCommandOptions extends RenewOptions, PasswordsOptions {
 
 function renewCommand(): Command {
   return new Command('renew')
-    .description(
-      'Makes new certificates for ring nodes and the logs, for two years, when one of them ends within half a year.',
-    )
+    .description('Issues new two-year certificates for Cassandra and log shipping if any expires within 180 days.')
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
-    .option('--all', 'also when all hold for longer, but for those made in the last hour', false)
+    .option('--all', 'renew regardless of expiry, except certificates issued in the last hour', false)
     .addOption(
-      new Option('--passwords', "new passwords for the ring's roles, in place of certificates").conflicts('all'),
+      new Option('--passwords', 'rotate the Cassandra role passwords instead of certificates').conflicts('all'),
     )
     .addOption(contactOption())
     .option('--dry-run', 'only print what would be renewed', false)
@@ -48,10 +48,10 @@ function renewCommand(): Command {
     .addHelpText(
       'after',
       `
-Run it again whenever it was stopped.
-Certificates: the authorities stay, and the certificates before stay valid until they end. So machines take up the new ones one by one and without
-a restart: ring nodes within half an hour, the others within a day.
-Passwords: \`picl-idp cluster init\` then gives the new ones to the ring. Until then, whoever is refused with a new one takes the one before.`,
+Safe to run again after an interruption.
+Certificates: the CAs do not change, and old certificates stay valid until they expire. Instances load the new ones without
+a restart: Cassandra nodes within 30 minutes, others within a day.
+Passwords: \`picl-idp cluster init\` applies them to Cassandra. Until then, clients fall back to the previous password.`,
     )
     .action(async (environment: string | undefined, { passwords, ring, contact, ...options }: RenewCommandOptions) => {
       const { openKeysTarget } = await import('./target.ts');
@@ -72,14 +72,14 @@ Passwords: \`picl-idp cluster init\` then gives the new ones to the ring. Until 
 
 function initCommand(): Command {
   return new Command('init')
-    .description("Gives each of an environment's declared secrets its first value, and overwrites none.")
+    .description("Generates the initial value of each of an environment's secrets. Never overwrites a value.")
     .argument('<environment>', 'for example prod')
-    .option('--dry-run', 'only print what would be made', false)
+    .option('--dry-run', 'only print what would be created', false)
     .addOption(unreadAssemblyOption())
     .addOption(jsonOption())
     .addHelpText(
       'after',
-      '\nRun it again whenever it was stopped: a secret that has a value keeps it. Exit code 0 when every secret has its value in every region.',
+      '\nSafe to run again after an interruption. Exits with code 0 once every secret has its value in every region.',
     )
     .action(async (environment: string, options: InitOptions) => {
       const [{ initKeys }, { loadEnvironment }] = await Promise.all([

@@ -1,4 +1,4 @@
-/** The secrets that an environment's templates declare and CloudFormation leaves empty, as AWS knows them. */
+/** Lists the Secrets Manager secrets that an environment's templates create without a value. */
 
 import type { RingNodeIdentity } from '../../app/operator/keys/ring-certificates.ts';
 import { internalName, logAgentHost, ringNodeHost, type SecretName, secretName, stackName } from '../../lib/names.ts';
@@ -7,19 +7,19 @@ import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment, RingNode } from '../../regions/schema.ts';
 
 export interface DeclaredSecret {
-  /** As machines ask for it, for example `picl-idp/prod/idp-key-set`. */
+  /** The full secret name, for example `picl-idp/prod/idp-key-set`. */
   readonly name: string;
-  /** The last part of its name. */
+  /** The last segment of the name. */
   readonly shortName: string;
   readonly kind: SecretKind;
   readonly stackName: string;
   readonly region: string;
   readonly replicaRegions: readonly string[];
-  /** Whose certificates are in it. */
+  /** The subject of the secret's certificates, if it has any. */
   readonly identity: RingNodeIdentity | undefined;
 }
 
-/** None where the environment is one machine. */
+/** A single-instance environment declares no secrets. */
 export function declaredSecrets(environment: Environment): readonly DeclaredSecret[] {
   const primary = primaryRegion(environment);
   return secretDeclarations(environment).map(({ name, kind, ringNode, replicaRegions }) => ({
@@ -33,13 +33,13 @@ export function declaredSecrets(environment: Environment): readonly DeclaredSecr
   }));
 }
 
-/** Both ends of the logs are known by a name alone: that of the routers' balancer, and one that all other machines share. */
+/** Log certificates carry only a DNS name: the load balancer's name for routers, and one shared name for all agents. */
 function logIdentityOf(environment: Environment, name: SecretName): RingNodeIdentity | undefined {
   if (name === 'log-router') return { domainNames: [internalName(environment, 'logs')] };
   return name === 'log-agent' ? { domainNames: [logAgentHost(environment)] } : undefined;
 }
 
-/** Operators come through the balancer, by its name. */
+/** Includes the load balancer's DNS name, because operators connect through it. */
 function identityOf(environment: Environment, node: RingNode): RingNodeIdentity {
   return { address: node.address, domainNames: [ringNodeHost(environment, node), internalName(environment, 'ring')] };
 }

@@ -1,4 +1,4 @@
-/** Secrets in files, in place of Secrets Manager: those of a ring that a file describes. */
+/** A file-backed `SecretStore`, used instead of Secrets Manager for a cluster given by `--ring FILE`. */
 
 import { createHash } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
@@ -13,7 +13,7 @@ export function secretFile(folder: string, name: string): string {
   return join(folder, `${name}.json`);
 }
 
-/** @param folder has a folder for each kind of secret. Only one caller may change secrets at a time. */
+/** Not safe for concurrent writers. @param folder contains one subdirectory per kind of secret. */
 export function openFileStore(folder: string): SecretStore {
   const fileOf = ({ name }: DeclaredSecret) => secretFile(folder, name);
   const textOf = (secret: DeclaredSecret) => readFile(fileOf(secret), 'utf8');
@@ -23,7 +23,7 @@ export function openFileStore(folder: string): SecretStore {
   };
   const replace = async (secret: DeclaredSecret, value: unknown) => {
     const file = fileOf(secret);
-    // First, so that whoever is refused with the new value finds the one before.
+    // Save the previous value first, so that a client whose new value is rejected can fall back to it.
     await writeSecretFile(previousSecretFile(file), await textOf(secret), { replace: true });
     await writeSecretFile(file, JSON.stringify(value), { replace: true });
   };

@@ -1,4 +1,4 @@
-/** Filling declared secrets: each gets its first value once, and keeps what it has. */
+/** Generates the initial values of declared secrets and waits for their replication. Never overwrites a value. */
 
 import { randomBytes } from 'node:crypto';
 import { createSigningSecret } from '../../app/assignments/signing-secret.ts';
@@ -29,12 +29,12 @@ interface FillParts {
   readonly onFilled: (filled: FilledSecret) => void;
 }
 
-/** Secrets that the templates declare are not in the account. The message says what to deploy. */
+/** Some declared secrets do not exist in the account. The message names the stacks to deploy. */
 class SecretsMissing extends Error {
   override readonly name = 'SecretsMissing';
 }
 
-/** Authorities come first: what they sign needs them. */
+/** Creation order. CAs come first because they sign the certificates. */
 const ORDER: readonly SecretKind[] = [
   'ring-authority',
   'log-authority',
@@ -53,8 +53,8 @@ const PASSWORD_BYTES = 32;
 type AuthorityName = 'nodes' | 'clients';
 
 /**
- * Gives each secret without a value its first one. Can be stopped at any moment and run again; two runs at once make each value once.
- * @throws SecretsMissing before anything is made when one of the secrets is not there.
+ * Generates a value for each empty secret. Safe to interrupt and rerun; concurrent runs store each value once.
+ * @throws SecretsMissing before any write if a secret does not exist.
  */
 export async function fillSecrets(
   secrets: readonly DeclaredSecret[],
@@ -86,7 +86,7 @@ async function standingsOf(
   const stackNames = [...new Set(missing.map(({ stackName }) => stackName))];
   const names = missing.map(({ name, region }) => `${name} in ${region}`);
   throw new SecretsMissing(
-    `secrets are not there: ${names.join(', ')}; first deploy them: npx cdk deploy ${stackNames.join(' ')}`,
+    `secrets not found: ${names.join(', ')}; deploy them first: npx cdk deploy ${stackNames.join(' ')}`,
   );
 }
 
@@ -98,18 +98,16 @@ async function fill(
   if (currentVersion !== undefined) return 'kept';
   if (parts.dryRun) return 'would-make';
   const value = await makeValue(secret, parts);
-  // The state is read again: somebody may have put a value by hand since.
+  // Check again, because an operator may have stored a value in the meantime.
   if ((await parts.store.stateOf(secret))?.currentVersion !== undefined) return 'kept';
   const put = await parts.store.putFirst(secret, arn, value);
   if (put === 'made') return 'made';
   const standing = await parts.store.stateOf(secret);
   if (standing?.currentVersion !== undefined) return 'kept';
-  throw new Error(
-    `secret ${secret.name} had a first value, and no version of it is current any more: restore one by hand`,
-  );
+  throw new Error(`secret ${secret.name} was initialized earlier but has no current version: restore one manually`);
 }
 
-/** @throws Error when a secret that it is made from has no value. */
+/** Generates a new value for a secret. @throws Error if a secret that it depends on is empty. */
 export async function makeValue(
   { kind, shortName, identity }: DeclaredSecret,
   {
@@ -156,7 +154,7 @@ export async function makeValue(
       };
     }
     case 'ring-node': {
-      if (identity === undefined) throw new TypeError(`ring node ${shortName} has no identity`);
+      if (identity === undefined) throw new TypeError(`Cassandra node ${shortName} has no identity`);
       const [nodes, clients] = await Promise.all([authority('nodes'), authority('clients')]);
       return {
         internode: await createNodeCertificate(nodes, identity, now()),
@@ -168,7 +166,7 @@ export async function makeValue(
   }
 }
 
-/** Reads the authority back from the store: of several runs that made one, the stored one counts. */
+/** Reads the CA back from the store, because a concurrent run may have stored its own CA first. */
 function readAuthority(
   name: AuthorityName,
   { store, secrets }: { store: SecretStore; secrets: readonly DeclaredSecret[] },
@@ -182,7 +180,7 @@ interface WaitParts {
   readonly store: SecretStore;
   readonly sleep: (milliseconds: number) => Promise<void>;
   readonly now: () => number;
-  /** How long to wait at most. */
+  /** The overall timeout. */
   readonly waitMsMax: number;
   readonly onProgress: (progress: { readonly inSync: number; readonly of: number }) => void;
 }
@@ -194,7 +192,7 @@ export interface ReplicatedSecret {
 
 const POLL_MS = 2000;
 
-/** Waits until each replica has its secret's value. A replication that failed is started once more. */
+/** Waits until every replica is in sync or the timeout passes. Retries a failed replication once. */
 export async function waitForReplicas(
   secrets: readonly DeclaredSecret[],
   { store, sleep, now, waitMsMax, onProgress }: WaitParts,

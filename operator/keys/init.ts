@@ -1,4 +1,4 @@
-/** `picl-idp keys init`, with progress printed while it runs. */
+/** Runs `picl-idp keys init` and prints its progress. */
 
 import { EXIT_FAULT, EXIT_OK, type Output } from '../../app/operator/options.ts';
 import { primaryRegion } from '../../regions/derived.ts';
@@ -10,9 +10,9 @@ import { areInSync, waitAndPrint } from './replicas.ts';
 import { openSecretStore } from './secret-store.ts';
 
 const STATE_TEXTS: Readonly<Record<FilledSecret['state'], string>> = {
-  made: 'made',
-  kept: 'kept, it has a value',
-  'would-make': 'would be made',
+  made: 'created',
+  kept: 'unchanged, already has a value',
+  'would-make': 'would be created',
 };
 
 export interface InitOptions {
@@ -30,7 +30,7 @@ export async function initKeys(
   const secrets = declaredSecrets(environment);
   if (secrets.length === 0) {
     if (json) output.log(JSON.stringify({ environment: name, dryRun, secrets: [] }));
-    else output.log(`${name} declares no secrets: its machine makes its own`);
+    else output.log(`${name} declares no secrets: its single instance generates them`);
     return EXIT_OK;
   }
   await requireAccount({ account, region: primaryRegion(environment).name });

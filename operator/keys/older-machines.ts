@@ -1,10 +1,13 @@
-/** Machines of an environment that started before a moment, and so have what secrets had then. */
+/** Finds instances launched before a given time, which may still use old secret values. */
 
 import type { Instance } from '@aws-sdk/client-ec2';
 import { bounded, failed, using } from '../../app/operator/aws.ts';
 import type { Environment } from '../../regions/schema.ts';
 
-/** @param options.role as machines are tagged, for example `webhead`. @returns ids, each with its region. */
+/**
+ * @param options.role the instances' role tag, for example `webhead`.
+ * @returns entries of the form `i-0abc in us-east-1`.
+ */
 export async function startedBefore(
   { name, regions }: Environment,
   { role, moment }: { readonly role: string; readonly moment: number },
@@ -43,7 +46,7 @@ async function machinesOf({ environment, role, region }: MachinesPlace): Promise
       ))
         machines.push(...reservations.flatMap(({ Instances: those = [] }) => those));
     } catch (cause) {
-      throw failed(`machines of ${role} in ${region} cannot be asked for`, cause);
+      throw failed(`cannot list ${role} instances in ${region}`, cause);
     }
     return machines;
   });

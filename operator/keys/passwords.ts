@@ -1,4 +1,4 @@
-/** New passwords for the roles of a ring: into their secrets first, and by `cluster init` into the ring. */
+/** Rotates Cassandra role passwords in their secrets. `cluster init` then applies them to the cluster. */
 
 import { randomBytes } from 'node:crypto';
 import { LoginRefused } from '../../app/operator/cluster/connect-fault.ts';
@@ -29,7 +29,7 @@ export interface PasswordsOptions {
 const STATE_TEXTS: Readonly<Record<PasswordState, string>> = {
   renewed: 'has a new password',
   'would-renew': 'would get a new password',
-  waits: 'kept, the ring does not know its newest password yet',
+  waits: 'unchanged, its newest password is not yet applied to Cassandra',
 };
 
 /** `picl-idp keys renew --passwords`. @returns the exit code: 0 when the new passwords are in every region. */
@@ -48,7 +48,7 @@ export async function renewAndPrint(
     const replicated = renewed.length === 0 ? [] : await waitAndPrint(renewed, { store, json, output });
     const rows = found.map(({ secret, state }) => ({ name: secret.name, state }));
     if (json) output.log(JSON.stringify({ environment: keys.environment, dryRun, secrets: rows }));
-    else if (!dryRun) output.log(`the ring takes those before until it has the new ones: ${initCommand(ring)}`);
+    else if (!dryRun) output.log(`Cassandra keeps the previous passwords until you run: ${initCommand(ring)}`);
     return areInSync(replicated) ? EXIT_OK : EXIT_FAULT;
   } finally {
     store.close();
@@ -58,7 +58,7 @@ export async function renewAndPrint(
 type PasswordState =
   | 'renewed'
   | 'would-renew'
-  /** Its secret has a new one that the ring does not know yet. */
+  /** The secret holds a new password that is not yet applied to Cassandra. */
   | 'waits';
 
 export interface RenewedPassword {
@@ -71,14 +71,15 @@ interface PasswordsParts {
   readonly target: Pick<RingTarget, 'contact' | 'login' | 'named'>;
   readonly open: OpenRingSession;
   readonly dryRun: boolean;
-  /** Called for each secret as soon as it is decided. */
+  /** Called with each secret's outcome as soon as it is known. */
   readonly onRenewed: (renewed: RenewedPassword) => void;
 }
 
 /**
- * Gives the secret of each role a new password. The ring goes on with the one before, which the secret keeps as well, until `cluster init`
- * gives the ring the new one. A secret keeps no third one, so a role gets none while the ring does not know its newest.
- * @throws ClusterRefused before anything is made when the ring takes neither password of a role; StoreUnavailable
+ * Stores a new password in each role's secret. Cassandra keeps the previous password until `cluster init` runs. A
+ * secret exposes only two versions, so a role is skipped while its newest password is not yet applied.
+ * @throws ClusterRefused before any write if Cassandra rejects both passwords of a role.
+ * @throws StoreUnavailable
  */
 export async function renewPasswords(
   secrets: readonly DeclaredSecret[],
@@ -87,8 +88,7 @@ export async function renewPasswords(
   const found: { secret: DeclaredSecret; version: string; isKnown: boolean }[] = [];
   for (const secret of secrets.filter(({ kind }) => kind === 'ring-role')) {
     const version = (await store.stateOf(secret))?.currentVersion;
-    if (version === undefined)
-      throw new ClusterRefused(`secret ${secret.name} has no value: picl-idp keys init makes it`);
+    if (version === undefined) throw new ClusterRefused(`secret ${secret.name} has no value: run picl-idp keys init`);
     found.push({ secret, version, isKnown: await knowsNewest(secret.shortName as RingRole, parts) });
   }
   const renewed: RenewedPassword[] = [];
@@ -107,14 +107,17 @@ export async function renewPasswords(
   return renewed;
 }
 
-/** Roles whose newest password the ring does not know yet. @throws ClusterRefused when it takes no password of a role */
+/**
+ * Lists the roles whose newest password is not yet applied.
+ * @throws ClusterRefused if Cassandra rejects both passwords of a role.
+ */
 export async function rolesThatWait(parts: Pick<PasswordsParts, 'target' | 'open'>): Promise<readonly RingRole[]> {
   const waiting: RingRole[] = [];
   for (const role of RING_ROLES) if (!(await knowsNewest(role, parts))) waiting.push(role);
   return waiting;
 }
 
-/** Whether the ring takes the newest password of a role. @throws ClusterRefused when it does not take the one before either. */
+/** Whether Cassandra accepts the role's newest password. @throws ClusterRefused if it rejects both passwords. */
 async function knowsNewest(
   role: RingRole,
   { target, open }: Pick<PasswordsParts, 'target' | 'open'>,
@@ -131,5 +134,7 @@ async function knowsNewest(
   const login = await target.login(role);
   if (await takes(newestOf(login))) return true;
   if (login.before !== undefined && (await takes({ ...newestOf(login), ...login.before }))) return false;
-  throw new ClusterRefused(`the ring takes no password that the secret of role ${role} has: ${initCommand(target)}`);
+  throw new ClusterRefused(
+    `Cassandra rejects every password in the secret of role ${role}: run ${initCommand(target)}`,
+  );
 }

@@ -1,4 +1,6 @@
-/** `picl-idp keys renew`: new certificates for ring nodes and the logs, of the same authorities, before those that machines have end. */
+/**
+ * `picl-idp keys renew`: reissues the Cassandra and log-shipping certificates from the existing CAs before they expire.
+ */
 
 import { EXIT_FAULT, EXIT_OK, type Output } from '../../app/operator/options.ts';
 import { type CertificateLife, dayOf, daysUntil, hasCertificates, readCertificateLife } from './certificates.ts';
@@ -8,14 +10,17 @@ import { areInSync, waitAndPrint } from './replicas.ts';
 import type { SecretStore } from './secret-store.ts';
 import type { KeysTarget } from './target.ts';
 
-/** Three times what `doctor` and the alarm give, for whoever looks after an environment but twice a year. */
+/** Three times the threshold of `doctor` and the alarm, so that running this twice a year is enough. */
 const DAYS_LEFT_MIN = 180;
-/** Made by a run that was stopped, an hour ago at most, since certificates hold from an hour before: the next run goes on behind them. */
+/**
+ * Certificates issued in the last hour are skipped, so an interrupted run resumes. `notBefore` is backdated by another
+ * hour.
+ */
 const JUST_MADE_MS = 2 * 3_600_000;
 
 export interface RenewOptions {
   readonly json: boolean;
-  /** Also those that hold for long. @default false */
+  /** Renew regardless of expiry. @default false */
   readonly all?: boolean;
   /** @default false */
   readonly dryRun?: boolean;
@@ -26,7 +31,7 @@ type RenewedState = 'renewed' | 'would-renew' | 'kept';
 interface RenewedSecret {
   readonly secret: DeclaredSecret;
   readonly state: RenewedState;
-  /** When its first certificate ends, in ms since 1970. */
+  /** The earliest expiry of the secret's certificates, in epoch ms. */
   readonly until: number;
 }
 
@@ -43,7 +48,7 @@ export async function renewCertificates(
     };
     const found = await renewSecrets(secrets, { store, environment, now: Date.now, all, dryRun, onRenewed });
     if (all && !json && found.some(({ state }) => state === 'kept'))
-      output.log('those that were made in the last hour are kept, so that a run that was stopped goes on behind them');
+      output.log('certificates issued in the last hour were skipped, so that an interrupted run can resume');
     const renewed = found.filter(({ state }) => state === 'renewed').map(({ secret }) => secret);
     const replicated = renewed.length === 0 ? [] : await waitAndPrint(renewed, { store, json, output });
     if (json) {
@@ -65,22 +70,22 @@ interface RenewParts {
   readonly now: () => number;
   readonly all: boolean;
   readonly dryRun: boolean;
-  /** Called for each secret as soon as it is decided. */
+  /** Called with each secret's outcome as soon as it is known. */
   readonly onRenewed: (renewed: RenewedSecret) => void;
 }
 
 /**
- * Renews all certificates when one of them ends within half a year: those of the logs then never end before those of ring nodes, which have an
- * alarm. Can be stopped at any moment and run again. Certificates before stay valid until they end, so machines may take up the new ones
- * whenever they do.
- * @throws Error before anything is made when a secret has no value.
+ * Renews all certificates if any expires within 180 days. Renewing them together means that log certificates never
+ * expire before the Cassandra certificates, which have an alarm. Safe to interrupt and rerun. Old certificates stay
+ * valid until they expire, so instances can reload at any time.
+ * @throws Error before any write if a secret has no value.
  */
 export async function renewSecrets(
   secrets: readonly DeclaredSecret[],
   { all, dryRun, onRenewed, ...parts }: RenewParts,
 ): Promise<readonly RenewedSecret[]> {
   const { store, now } = parts;
-  // The one that ends first comes last: until it is renewed, a run that was stopped has something to go on with.
+  // Renew the earliest-expiring certificate last, so that a renewal is still due after an interruption.
   const lives = [...(await readLives(secrets, parts))].sort(([, one], [, other]) => other.until - one.until);
   const areDue = all || lives.some(([, { until }]) => daysUntil(until, now()) < DAYS_LEFT_MIN);
   const found: RenewedSecret[] = [];
@@ -111,6 +116,6 @@ async function readLives(
 }
 
 function stateText({ state, until }: RenewedSecret): string {
-  if (state === 'renewed') return `renewed, until ${dayOf(until)}`;
-  return state === 'kept' ? `kept, it holds until ${dayOf(until)}` : `would be renewed, it ends on ${dayOf(until)}`;
+  if (state === 'renewed') return `renewed, valid until ${dayOf(until)}`;
+  return state === 'kept' ? `unchanged, valid until ${dayOf(until)}` : `would be renewed, expires on ${dayOf(until)}`;
 }

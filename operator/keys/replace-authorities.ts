@@ -1,4 +1,4 @@
-/** The steps of `picl-idp keys authorities`, with progress printed while they run. */
+/** Runs the CA rotation steps of `picl-idp keys authorities` and prints their progress. */
 
 import { openRingSession } from '../../app/operator/cluster/ring-session.ts';
 import { EXIT_FAULT, EXIT_OK, type Output } from '../../app/operator/options.ts';
@@ -20,7 +20,7 @@ import type { KeysTarget } from './target.ts';
 
 interface Step {
   readonly run: (parts: AuthoritiesParts) => Promise<void>;
-  /** What comes next, for people. */
+  /** Instructions printed after the step. */
   readonly next: readonly string[];
 }
 
@@ -28,16 +28,16 @@ const STEPS: Readonly<Record<AuthoritiesStep, Step>> = {
   prepare: {
     run: prepareAuthorities,
     next: [
-      'next: ring nodes take it up within half an hour, machines that send log lines within a day.',
-      'Replace webheads, dbwriters and token servers by an instance refresh: they may have read their secret when they started.',
+      'next: Cassandra nodes load the new CAs within 30 minutes, and log agents within a day.',
+      'Run an instance refresh for webheads, dbwriters and token servers, which may have read their secret only at startup.',
       'Then: keys authorities promote',
     ],
   },
   promote: {
     run: promoteAuthorities,
-    next: ['next: machines take up their new certificates within a day. Then: keys authorities retire'],
+    next: ['next: instances load their new certificates within a day. Then: keys authorities retire'],
   },
-  retire: { run: retireAuthorities, next: ['done: machines take it up within a day'] },
+  retire: { run: retireAuthorities, next: ['done: instances stop trusting the previous CAs within a day'] },
 };
 
 interface PrintOptions {
@@ -45,7 +45,10 @@ interface PrintOptions {
   readonly output: Output;
 }
 
-/** @returns the exit code: 0 when what was written is in every region. @throws ClusterRefused that says what is missing */
+/**
+ * @returns the exit code: 0 if all changes have replicated to every region.
+ * @throws ClusterRefused if a precondition of the step is not met.
+ */
 export async function takeStep(
   name: AuthoritiesStep,
   { keys, ring }: { readonly keys: KeysTarget; readonly ring: RingTarget },
@@ -64,7 +67,7 @@ export async function takeStep(
       pendingPasswords: async () => {
         const waiting = await rolesThatWait({ target: ring, open: openRingSession });
         if (waiting.length === 0) return undefined;
-        return `the ring does not know the newest password of ${waiting.join(', ')}: first run ${initCommand(ring)}`;
+        return `the newest password of ${waiting.join(', ')} is not yet applied to Cassandra: first run ${initCommand(ring)}`;
       },
       onWritten: (secret, what) => {
         written.add(secret);
@@ -94,7 +97,7 @@ export async function showAuthorities(
       const authorities = rows.map((row) => ({ ...row, until: new Date(row.until).toISOString() }));
       output.log(JSON.stringify({ environment, authorities }));
     } else
-      for (const { name, until, next } of rows) output.log(`${name}: holds until ${dayOf(until)}; next step: ${next}`);
+      for (const { name, until, next } of rows) output.log(`${name}: valid until ${dayOf(until)}; next step: ${next}`);
   } finally {
     store.close();
   }

@@ -1,4 +1,4 @@
-/** Waits until secrets have reached the other regions, with progress printed. */
+/** Waits for secrets to replicate to other regions and prints the progress. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Output, progressLine } from '../../app/operator/options.ts';
@@ -6,7 +6,7 @@ import type { DeclaredSecret } from './declared-secrets.ts';
 import { type ReplicatedSecret, waitForReplicas } from './fill.ts';
 import type { SecretStore } from './secret-store.ts';
 
-/** Copies take seconds; an operator who waits longer wants to know. */
+/** Replication normally takes seconds, so a longer delay is reported to the operator. */
 const REPLICATION_MS_MAX = 180_000;
 
 export function areInSync(replicated: readonly ReplicatedSecret[]): boolean {
@@ -23,16 +23,16 @@ export async function waitAndPrint(
     sleep,
     now: Date.now,
     waitMsMax: REPLICATION_MS_MAX,
-    onProgress: ({ inSync, of }) => progress.print(`copies in other regions: ${inSync} of ${of} in sync`),
+    onProgress: ({ inSync, of }) => progress.print(`replicas in other regions: ${inSync} of ${of} in sync`),
   });
   progress.end();
   const lacking = replicated.flatMap(({ secret, replicas }) =>
     replicas.filter(({ state }) => state !== 'in-sync').map((replica) => ({ secret, replica })),
   );
   const count = replicated.reduce((sum, { replicas }) => sum + replicas.length, 0);
-  if (!json && count > 0 && lacking.length === 0) output.log(`${count} copies in other regions are in sync`);
+  if (!json && count > 0 && lacking.length === 0) output.log(`${count} replicas in other regions are in sync`);
   for (const { secret, replica } of lacking) {
-    output.error(`${secret.name}: the copy in ${replica.region} is not in sync (${replica.detail}); run this again`);
+    output.error(`${secret.name}: the replica in ${replica.region} is not in sync (${replica.detail}); run this again`);
   }
   return replicated;
 }

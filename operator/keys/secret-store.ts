@@ -1,4 +1,4 @@
-/** Secrets Manager as `keys` needs it: what has a value, the first value of a secret and later ones, and what has reached other regions. */
+/** The `SecretStore` interface that the `keys` commands use, and its Secrets Manager implementation. */
 
 import { createHash } from 'node:crypto';
 import type { DescribeSecretCommandOutput, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
@@ -8,47 +8,48 @@ import type { DeclaredSecret } from './declared-secrets.ts';
 
 export interface SecretState {
   readonly arn: string;
-  /** The version that machines read; undefined while the secret has no value. */
+  /** The id of the `AWSCURRENT` version, or undefined if the secret has no value. */
   readonly currentVersion: string | undefined;
 }
 
 export interface ReplicaState {
   readonly region: string;
   readonly state: 'in-sync' | 'waiting' | 'failed';
-  /** The replica's status, in the words of AWS. */
+  /** The replication status message from AWS. */
   readonly detail: string;
 }
 
 export interface SecretStore {
   /** Undefined when the secret does not exist, or is scheduled for deletion. */
   stateOf(secret: DeclaredSecret): Promise<SecretState | undefined>;
-  /** Gives a secret its first value. Of any number of callers racing, exactly one gets `made`; the others' values are dropped. */
+  /** Stores the initial value. If callers race, exactly one gets `made` and the other values are discarded. */
   putFirst(secret: DeclaredSecret, arn: string, value: unknown): Promise<'made' | 'there'>;
-  /** Gives a secret another value. The one before stays as its previous version. */
+  /** Stores a new value. The old value becomes the previous version. */
   replace(secret: DeclaredSecret, value: unknown): Promise<void>;
-  /** As `replace`, unless the secret has another version than `version` by now. Of several callers at once, exactly one gets `made`. */
+  /** Like `replace`, but only if `version` is still current. If callers race, exactly one gets `made`. */
   replaceVersion(secret: DeclaredSecret, version: string, value: unknown): Promise<'made' | 'there'>;
-  /** @throws Error that names the secret, never its value. */
+  /** @throws Error that includes the secret's name but never its value. */
   read<Schema extends z.ZodType>(secret: DeclaredSecret, schema: Schema): Promise<z.infer<Schema>>;
   /**
-   * As `read`, the value before the newest one.
-   * @param at in ms: the value of that time in its place, if it was replaced since. AWS keeps the last hundred.
-   * @returns undefined when there is none.
+   * Reads the previous value.
+   * @param at epoch ms. Reads the value that was current at that time instead, if it has since been replaced. AWS keeps
+   * the last 100 versions.
+   * @returns undefined if there is no previous value.
    */
   readPrevious<Schema extends z.ZodType>(
     secret: DeclaredSecret,
     schema: Schema,
     at?: number,
   ): Promise<z.infer<Schema> | undefined>;
-  /** When a secret got its newest value, in ms since 1970. */
+  /** Returns the creation time of the current version, in epoch ms. */
   changedAt(secret: DeclaredSecret): Promise<number>;
   replicasOf(secret: DeclaredSecret): Promise<readonly ReplicaState[]>;
-  /** Replicates a secret again to a region where that failed. */
+  /** Retries a failed replication to a region. */
   replicateAgain(secret: DeclaredSecret, region: string): Promise<void>;
   close(): void;
 }
 
-/** Labels of Secrets Manager: it gives them to the newest version and to the one before. */
+/** Secrets Manager's staging labels. */
 const CURRENT = 'AWSCURRENT';
 const PREVIOUS = 'AWSPREVIOUS';
 const ATTEMPTS_MAX = 5;
@@ -68,7 +69,7 @@ export async function openSecretStore(): Promise<SecretStore> {
       return await clientFor(region).send(new sdk.DescribeSecretCommand({ SecretId: name }), bounded());
     } catch (cause) {
       if (cause instanceof sdk.ResourceNotFoundException) return undefined;
-      throw failed(`secret ${name} in ${region} cannot be asked for`, cause);
+      throw failed(`cannot describe secret ${name} in ${region}`, cause);
     }
   };
   const get = ({ name, region }: DeclaredSecret) =>
@@ -77,7 +78,7 @@ export async function openSecretStore(): Promise<SecretStore> {
       .catch((cause: unknown) => {
         throw failed(`secret ${name} in ${region} cannot be read`, cause);
       });
-  /** Every caller names the version alike: AWS accepts one value for a version and refuses any other. */
+  /** All callers derive the same version id, and AWS accepts only one value per version id. */
   const putOnce = async (
     { name, region }: DeclaredSecret,
     { id, version, value }: { readonly id: string; readonly version: string; readonly value: unknown },
@@ -91,9 +92,9 @@ export async function openSecretStore(): Promise<SecretStore> {
       await clientFor(region).send(put, bounded());
       return 'made' as const;
     } catch (cause) {
-      // The version is there with another value: somebody else's run was first.
+      // A concurrent run has already stored a different value under this version id.
       if (cause instanceof sdk.ResourceExistsException) return 'there' as const;
-      throw failed(`secret ${name} in ${region} cannot be given its value`, cause);
+      throw failed(`cannot write secret ${name} in ${region}`, cause);
     }
   };
   return {
@@ -112,7 +113,7 @@ export async function openSecretStore(): Promise<SecretStore> {
       await clientFor(region)
         .send(put, bounded())
         .catch((cause: unknown) => {
-          throw failed(`secret ${name} in ${region} cannot be given its value`, cause);
+          throw failed(`cannot write secret ${name} in ${region}`, cause);
         });
     },
 
@@ -127,7 +128,7 @@ export async function openSecretStore(): Promise<SecretStore> {
         .send(before, bounded())
         .catch((cause: unknown) => {
           if (cause instanceof sdk.ResourceNotFoundException) return undefined;
-          throw failed(`what secret ${name} in ${region} had before cannot be read`, cause);
+          throw failed(`cannot read the previous version of secret ${name} in ${region}`, cause);
         });
       return found === undefined ? undefined : parseValue(name, found.SecretString, schema);
     },
@@ -137,10 +138,10 @@ export async function openSecretStore(): Promise<SecretStore> {
       return Promise.all(
         secret.replicaRegions.map(async (region): Promise<ReplicaState> => {
           const status = here?.ReplicationStatus?.findLast(({ Region: of }) => of === region);
-          const detail = status?.StatusMessage ?? status?.Status ?? 'AWS knows of no such replica';
+          const detail = status?.StatusMessage ?? status?.Status ?? 'the replica does not exist';
           if (status?.Status === 'Failed') return { region, state: 'failed', detail };
           if (status?.Status !== 'InSync') return { region, state: 'waiting', detail };
-          // The replica itself is read, as a machine of its region would do.
+          // Confirm against the replica itself, which instances in that region read.
           const there = await describe(secret.name, region);
           const same = there !== undefined && currentVersionOf(there) === (here && currentVersionOf(here));
           return { region, state: same ? 'in-sync' : 'waiting', detail };
@@ -156,7 +157,7 @@ export async function openSecretStore(): Promise<SecretStore> {
       await clientFor(region)
         .send(again, bounded())
         .catch((cause: unknown) => {
-          throw failed(`secret ${name} cannot be copied to ${replicaRegion}`, cause);
+          throw failed(`cannot replicate secret ${name} to ${replicaRegion}`, cause);
         });
     },
 
@@ -166,7 +167,7 @@ export async function openSecretStore(): Promise<SecretStore> {
   };
 }
 
-/** The version that a secret had at a time in ms, unless it still has that one. */
+/** Returns the id of the version that was current at `at` (epoch ms), or undefined if it is still current. */
 async function replacedVersion(
   client: SecretsManagerClient,
   { name, at }: { readonly name: string; readonly at: number },
@@ -193,15 +194,15 @@ function hashOf(text: string): string {
 function parseValue<Schema extends z.ZodType>(name: string, text: string | undefined, schema: Schema): z.infer<Schema> {
   const parsed = schema.safeParse(parseJson(text ?? ''));
   if (parsed.success) return parsed.data;
-  const members = parsed.error.issues.map(({ path, code }) => `${path.join('.') || 'the whole'} (${code})`);
-  throw new Error(`secret ${name} has not the shape it must have: ${members.join(', ')}`);
+  const members = parsed.error.issues.map(({ path, code }) => `${path.join('.') || '(root)'} (${code})`);
+  throw new Error(`secret ${name} has invalid fields: ${members.join(', ')}`);
 }
 
 function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    // Not passed on as cause: a JSON error quotes the text.
+    // Discard the error, because its message would quote the secret.
     return undefined;
   }
 }

@@ -1,4 +1,4 @@
-/** Whose keys a command renews: an environment's, or those of a ring that a file describes. */
+/** Resolves the target of a `keys` command: an environment, or a Cassandra cluster given by `--ring FILE`. */
 
 import { RING_ROLES } from '../../app/operator/cluster/logins.ts';
 import { primaryRegion } from '../../regions/derived.ts';
@@ -11,14 +11,14 @@ import { openFileStore } from './file-store.ts';
 import { openSecretStore, type SecretStore } from './secret-store.ts';
 
 export interface KeysTarget {
-  /** How a command names it: `prod`, or `--ring FILE`. */
+  /** The target as command-line arguments: `prod` or `--ring FILE`. */
   readonly named: string;
-  /** In the names of its authorities. */
+  /** Used in the CAs' common names. */
   readonly environment: string;
   readonly secrets: readonly DeclaredSecret[];
   /** @throws WrongAccount */
   openStore(): Promise<SecretStore>;
-  /** Machines of a role that run since before a moment, in ms since 1970. */
+  /** Lists a role's instances launched before the given time (epoch ms). */
   startedBefore(role: string, moment: number): Promise<readonly string[]>;
 }
 
@@ -27,7 +27,9 @@ export function environmentKeys(environment: Environment): KeysTarget {
   const { name, account } = environment;
   const secrets = declaredSecrets(environment);
   if (secrets.length === 0)
-    throw new RangeError(`environment: got ${name}, allowed: one of two regions; its machine makes its own secrets`);
+    throw new RangeError(
+      `environment: got ${name}, expected a two-region environment; a single instance generates its own secrets`,
+    );
   return {
     named: name,
     environment: name,
@@ -41,7 +43,7 @@ export function environmentKeys(environment: Environment): KeysTarget {
   };
 }
 
-/** @throws ClusterRefused that names each member of the file that is wrong. */
+/** @throws ClusterRefused listing every invalid field of the file. */
 function ringFileKeys(file: string): KeysTarget {
   const { secretsFolder, regions, witness } = readRingFile(file);
   const nodes = [...regions, ...(witness === undefined ? [] : [witness])].flatMap((one) => one.nodes);
@@ -50,16 +52,16 @@ function ringFileKeys(file: string): KeysTarget {
     environment: RING_OF_FILE,
     secrets: secretsOfRing(nodes),
     openStore: async () => openFileStore(secretsFolder),
-    // The file knows of no machines but those of ring nodes.
+    // The file describes only Cassandra nodes.
     startedBefore: async () => [],
   };
 }
 
-/** As authorities of such rings name their environment. */
+/** The environment name in the CAs of a cluster given by `--ring FILE`. */
 export const RING_OF_FILE = 'test';
 const ZONE = 'ring.test';
 
-/** The secrets of a ring without other machines, as an environment declares them. */
+/** Declares the secrets of a standalone Cassandra cluster. */
 export function secretsOfRing(
   nodes: readonly { readonly name: string; readonly address: string }[],
 ): readonly DeclaredSecret[] {
@@ -77,7 +79,7 @@ export function secretsOfRing(
   ];
 }
 
-/** @throws ClusterRefused unless either an environment or a file is named. */
+/** @throws ClusterRefused unless exactly one of `environment` and `ring` is set. */
 export async function openKeysTarget({ environment, ring }: Omit<TargetOptions, 'contact'>): Promise<KeysTarget> {
   requireOne({ environment, ring });
   if (ring !== undefined) return ringFileKeys(ring);

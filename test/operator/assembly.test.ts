@@ -1,4 +1,4 @@
-/** The synthesized assembly, as commands and tools read it. */
+/** Tests reading a synthesized cloud assembly. */
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -39,7 +39,7 @@ afterAll(() => assembly.remove());
 
 const named = (name: string) => stacks.find((stack) => stack.name === name);
 
-test('a stack is known by its environment, region and layer, as its name says', () =>
+test("parses a stack's environment, region and layer from its name", () =>
   expect(named('prod-us-west-2-image-store')).toEqual({
     name: 'prod-us-west-2-image-store',
     environment: 'prod',
@@ -54,10 +54,10 @@ test('a stack is known by its environment, region and layer, as its name says', 
     template: expect.objectContaining({ Parameters: expect.anything() }),
   }));
 
-test('the stack of a release belongs to no environment', () =>
+test('a release stack belongs to no environment', () =>
   expect(named('release-us-east-1')).toMatchObject({ environment: undefined, layer: undefined, region: 'us-east-1' }));
 
-test('resources are found by their type, with their stack', () => {
+test('finds resources by type, each with its stack', () => {
   const found = resourcesOf(stacks, 'AWS::EC2::VPC').map(({ stack, id, resource }) => [
     stack.name,
     id,
@@ -67,20 +67,20 @@ test('resources are found by their type, with their stack', () => {
   expect(found).toEqual([['prod-us-west-2-network', 'Vpc', 'prod', undefined]]);
 });
 
-test('a reference within a template leads to a resource by its id, and a literal to none', () => {
+test('resolves a reference to its logical id, and a literal to undefined', () => {
   const [subnet] = resourcesOf(stacks, 'AWS::EC2::Subnet');
   expect(referredId(subnet?.resource.Properties?.['VpcId'])).toBe('Vpc');
   expect(referredId({ 'Fn::GetAtt': ['Other', 'Arn'] })).toBe('Other');
   expect(referredId('10.21.0.0/24')).toBeUndefined();
 });
 
-test('an environment has its own stacks only, and an unknown one is refused with those there are', () => {
+test('filters stacks by environment and lists the known environments for an unknown one', () => {
   expect(stacksOf(stacks, 'dev').map(({ name }) => name)).toEqual(['dev-us-east-1-box']);
   expect(() => stacksOf(stacks, 'stage')).toThrow('environment: got "stage", allowed: dev, prod');
   expect(() => stacksOf([], 'prod')).toThrow('environment: got "prod", allowed: none, the assembly has no environment');
 });
 
-test('where there is no assembly, or one that the CDK did not write, the error says how to make one', () => {
+test('reports a missing or malformed assembly', () => {
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-assembly-'));
   const manifest = join(folder, 'manifest.json');
   const refusalOf = (text: string) => {
@@ -94,17 +94,15 @@ test('where there is no assembly, or one that the CDK did not write, the error s
   };
   try {
     expect(() => readAssembly(folder)).toThrow(
-      `assembly: ${manifest} cannot be read; "npm run synth" in a checkout makes the assembly`,
+      `assembly: cannot read ${manifest}; run "npm run synth" in a checkout to create it`,
     );
-    expect(refusalOf('{')).toBe(
-      `assembly: ${manifest} is not JSON; "npm run synth" in a checkout makes the assembly anew`,
-    );
+    expect(refusalOf('{')).toBe(`assembly: ${manifest} is not JSON; run "npm run synth" in a checkout to recreate it`);
     expect(refusalOf('{"artifacts":[]}')).toBe(
-      `assembly: ${manifest} is not as the CDK writes it: artifacts: Invalid input: expected record, received array`,
+      `assembly: ${manifest} is malformed: artifacts: Invalid input: expected record, received array`,
     );
     expect(
       refusalOf('{"artifacts":{"a":{"type":"aws:cloudformation:stack","environment":"here","properties":{}}}}'),
-    ).toMatch(/^assembly: a in manifest.json is not as the CDK writes it: environment: .*properties.templateFile: /);
+    ).toMatch(/^assembly: a in manifest.json is malformed: environment: .*properties.templateFile: /);
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -1,4 +1,4 @@
-/** `picl-idp cost`: what it makes of templates, and what the real ones may cost. */
+/** Tests `picl-idp cost`: pricing rules, output, and cost ceilings for the fixture environments. */
 
 import { afterEach, describe, expect, test } from '@jest/globals';
 import type { Stack } from 'aws-cdk-lib';
@@ -33,13 +33,13 @@ function written(...builds: readonly Build[]): TestAssembly {
 const costOf = (...builds: readonly Build[]) =>
   priceEnvironment(stacksOf(readAssembly(written(...builds).folder), 'prod'));
 
-/** A group's lines as what and dollars, to the cent. */
+/** Maps each line of a cost group to its monthly cost, rounded to cents. */
 function linesOf({ groups }: EnvironmentCost, name: string): Readonly<Record<string, number>> {
   const lines = groups.find(({ group }) => group === name)?.lines ?? [];
   return Object.fromEntries(lines.map((line) => [line.what, Math.round(dollarsOf(line) * 100) / 100]));
 }
 
-/** Machines as our launch templates make them: their tags name their role. */
+/** Adds an Auto Scaling group whose instances have a role tag, like the real launch templates. */
 function machines(
   stack: Stack,
   role: string,
@@ -66,49 +66,49 @@ function tagsOf(tags: Readonly<Record<string, string>>) {
   return Object.entries(tags).map(([key, value]) => ({ key: `picl-idp:${key}`, value }));
 }
 
-describe('machines', () => {
-  test('are priced at the least that run, with their disks and their metrics', () => {
+describe('instances', () => {
+  test('are priced at minimum capacity, including volumes and monitoring', () => {
     const cost = costOf((stack) => machines(stack, 'webhead', { min: '4' }));
     expect(linesOf(cost, 'webheads')).toEqual({
       // 4 x 0.0725 $ x 730 hours; 40 GB x 0.08 $; 4 x 2.10 $.
       'c7g.large': 211.7,
-      'disks of machines': 3.2,
-      'metrics every minute': 8.4,
+      'root volumes': 3.2,
+      'detailed monitoring': 8.4,
     });
   });
 
-  test('of a ring stand empty in the template and are priced as they will run, and generators are not', () => {
+  test('in initially empty groups are priced for Cassandra nodes but not for load generators', () => {
     const cost = costOf((stack) => {
       machines(stack, 'ring-node', { type: 'm7g.xlarge', min: '0', max: '1', detailed: false });
       machines(stack, 'generator', { min: '0', max: '5' });
     });
-    expect(linesOf(cost, 'ring nodes')).toEqual({ 'm7g.xlarge': 119.14, 'disks of machines': 0.8 });
-    // Three figures, 0.30 $ each.
-    expect(linesOf(cost, 'monitoring')).toEqual({ 'metric from log lines': 0.9 });
+    expect(linesOf(cost, 'ring nodes')).toEqual({ 'm7g.xlarge': 119.14, 'root volumes': 0.8 });
+    // Three metrics at $0.30 each.
+    expect(linesOf(cost, 'monitoring')).toEqual({ 'custom metric': 0.9 });
     expect(cost.groups.map(({ group }) => group)).not.toContain('generators');
   });
 
-  test('pay for the public address that they start with, unless an elastic one takes its place', () => {
+  test('are charged for a public IP unless an Elastic IP replaces it', () => {
     const cost = costOf((stack) => {
       machines(stack, 'generator', { min: '1', isPublic: true });
       machines(stack, 'box', { min: '1', isPublic: true });
       new CfnEIP(stack, 'Address', { domain: 'vpc', tags: tagsOf({ 'elastic-address': 'dev/box' }) });
     });
-    expect(linesOf(cost, 'generators')).toMatchObject({ 'public address': 3.65 });
-    expect(linesOf(cost, 'the machine')).not.toHaveProperty('public address');
-    expect(linesOf(cost, 'ways to the internet')).toEqual({ 'elastic address': 3.65 });
+    expect(linesOf(cost, 'generators')).toMatchObject({ 'public IP address': 3.65 });
+    expect(linesOf(cost, 'the machine')).not.toHaveProperty('public IP address');
+    expect(linesOf(cost, 'ways to the internet')).toEqual({ 'Elastic IP address': 3.65 });
   });
 
-  test('whose tags tell no role are refused, and no role is guessed for them', () =>
+  test('without a role tag are rejected', () =>
     expect(() =>
       costOf((stack) => {
         const { ref } = new CfnLaunchTemplate(stack, 'Template', { launchTemplateData: { instanceType: 'c7g.large' } });
         const launchTemplate = { launchTemplateId: ref, version: '1' };
         new CfnAutoScalingGroup(stack, 'Odd', { minSize: '1', maxSize: '1', launchTemplate });
       }),
-    ).toThrow('prod-us-east-1-services: the launch template of Odd names no role of its machines'));
+    ).toThrow('prod-us-east-1-services: the launch template of Odd has no role tag for its instances'));
 
-  test('of a type without a price are listed by themselves, beside the prices of all others', () => {
+  test('of an unknown type are listed separately while the rest is still priced', () => {
     const cost = costOf((stack) => {
       machines(stack, 'webhead', { type: 'x9z.huge' });
       machines(stack, 'dbwriter');
@@ -119,17 +119,17 @@ describe('machines', () => {
       { type: 'x9z.huge.search', count: 2 },
     ]);
     expect(linesOf(cost, 'dbwriters')).toMatchObject({ 'c7g.large': 158.77 });
-    expect(linesOf(cost, 'webheads')).toEqual({ 'disks of machines': 2.4, 'metrics every minute': 6.3 });
+    expect(linesOf(cost, 'webheads')).toEqual({ 'root volumes': 2.4, 'detailed monitoring': 6.3 });
   });
 
-  test('have a price for each type that environments may name', () => {
+  test('have a price for every configurable type', () => {
     const priced = [...Object.keys(MACHINES), ...Object.keys(SEARCH_MACHINES)];
     expect(priced).toEqual(
       expect.arrayContaining([...Object.keys(INSTANCE_TYPES), ...Object.keys(SEARCH_VOLUMES_GIB_MAX)]),
     );
   });
 
-  test('whose launch template is not to be found are refused by their name', () =>
+  test('without a launch template cause an error that names the group', () =>
     expect(() =>
       costOf((stack) => {
         new CfnAutoScalingGroup(stack, 'Lost', {
@@ -142,7 +142,7 @@ describe('machines', () => {
 });
 
 describe('resources', () => {
-  test('are priced by what they hold: zones, replicas, options, sizes', () => {
+  test('are priced by their zones, replicas, options and sizes', () => {
     const cost = costOf((stack) => {
       const zones = ['a', 'b', 'c'];
       const vpcId = new CfnVPC(stack, 'Vpc', { cidrBlock: '10.20.0.0/16' }).ref;
@@ -169,22 +169,22 @@ describe('resources', () => {
         ebsOptions: { ebsEnabled: true, volumeSize: 100, volumeType: 'gp3' },
       });
     });
-    expect(linesOf(cost, 'endpoints of AWS services')).toEqual({ 'interface endpoint in a zone': 21.9 });
+    expect(linesOf(cost, 'endpoints of AWS services')).toEqual({ 'interface endpoint per AZ': 21.9 });
     expect(linesOf(cost, 'load balancers')).toMatchObject({
       'application load balancer': 16.43,
       'network load balancer': 16.43,
-      'public address': 10.95,
+      'public IP address': 10.95,
     });
     expect(linesOf(cost, 'secrets and keys')).toEqual({ 'secret or replica': 1.2 });
     expect(linesOf(cost, 'names and health checks')).toEqual({
       'health check': 0.5,
-      'option of a health check (HTTPS, ten seconds)': 2,
+      'health check option (HTTPS, 10 s interval)': 2,
     });
     expect(linesOf(cost, 'ways to the internet')).toEqual({ 'NAT gateway': 32.85 });
     expect(linesOf(cost, 'ring nodes')).toEqual({
       volumes: 16,
-      'volumes: more IOPS': 5,
-      'volumes: more throughput': 4,
+      'volumes: extra IOPS': 5,
+      'volumes: extra throughput': 4,
     });
     expect(linesOf(cost, 'search for logs')).toEqual({ 't3.medium.search': 106.58, disks: 24.4 });
     expect(cost.dollarsAMonth).toBeCloseTo(
@@ -192,7 +192,7 @@ describe('resources', () => {
     );
   });
 
-  test('stand in groups and lines of which the biggest comes first', () => {
+  test('are grouped and sorted by descending cost', () => {
     const cost = costOf((stack) => {
       machines(stack, 'keysigner', { type: 'c7g.medium' });
       machines(stack, 'webhead');
@@ -206,18 +206,18 @@ describe('resources', () => {
     }
   });
 
-  test('of a type that no table knows are told, and the command fails', async () => {
+  test('of an unknown type are reported and fail the command', async () => {
     const { folder } = written((stack) => {
       new CfnTable(stack, 'Table', { keySchema: [{ attributeName: 'id', keyType: 'HASH' }] });
     });
     const { code, stdout } = await piclIdp(['cost', 'prod', '--assembly', folder]);
     expect(code).toBe(1);
-    expect(stdout).toContain('  NO PRICE IS KNOWN for 1 x AWS::DynamoDB::Table: the total lacks it\n');
+    expect(stdout).toContain('  NO PRICE IS KNOWN for 1 x AWS::DynamoDB::Table: excluded from the total\n');
   });
 });
 
 describe('the assumed traffic', () => {
-  test('follows the webheads, or what an operator says, and moves no other line', () => {
+  test('scales with the webhead count, can be overridden, and does not affect fixed costs', () => {
     const { folder } = written((stack) => machines(stack, 'webhead'));
     const stacks = stacksOf(readAssembly(folder), 'prod');
     const [assumed, said] = [priceEnvironment(stacks), priceEnvironment(stacks, { requestsPerSecond: 90 })];
@@ -225,12 +225,12 @@ describe('the assumed traffic', () => {
     const fixed = ({ groups }: EnvironmentCost) =>
       groups.flatMap(({ lines }) => lines.filter((line) => line.assumed !== true).map(dollarsOf));
     expect(fixed(said)).toEqual(fixed(assumed));
-    // 90 a second are 236.52 million a month, of 2 kB each: 473.04 GB, of which 100 are free.
+    // 90 requests per second is 236.52 million per month. At 2 kB each that is 473.04 GB, of which 100 are free.
     expect(linesOf(assumed, 'traffic')['to the internet, beyond the free 100 GB']).toBeUndefined();
     expect(linesOf(said, 'traffic')['to the internet, beyond the free 100 GB']).toBe(33.57);
   });
 
-  test.each(['0', '-1', 'many'])('of %s requests a second is refused', async (rate) => {
+  test.each(['0', '-1', 'many'])('rejects a rate of %s', async (rate) => {
     const { code, stdout, stderr } = await piclIdp(['cost', 'prod', `--requests-per-second=${rate}`]);
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
     expect(stderr).toContain(`got ${rate}, allowed: a number above 0 and up to 1000000`);
@@ -244,19 +244,19 @@ describe('the fixture environments', () => {
     ['dev', 30],
     ['loadtest', 1400],
     ['prod', 3200],
-  ])('%s costs at most %i $ a month', (environment, dollarsMax) => {
+  ])('%s costs at most %i dollars per month', (environment, dollarsMax) => {
     const { dollarsAMonth } = priceEnvironment(stacksOf(stacks, environment));
     expect(dollarsAMonth).toBeGreaterThan(dollarsMax / 3);
     expect(dollarsAMonth).toBeLessThanOrEqual(dollarsMax);
   });
 
-  test('pay for one public address where there is one machine', () => {
+  test('are charged for one IP address if they have a single instance', () => {
     const { groups } = priceEnvironment(stacksOf(stacks, 'dev'));
     const addresses = groups.flatMap(({ lines }) => lines).filter(({ what }) => what.includes('address'));
-    expect(addresses.map(({ what, quantity }) => [what, quantity])).toEqual([['elastic address', 1]]);
+    expect(addresses.map(({ what, quantity }) => [what, quantity])).toEqual([['Elastic IP address', 1]]);
   });
 
-  test('hold no type of resource that is neither priced, nor free, nor left out with a reason', () => {
+  test('contain only resource types that are priced, free or explicitly excluded', () => {
     const known = [...Object.keys(PRICED), ...Object.keys(NOT_PRICED), ...FREE, 'AWS::AutoScaling::AutoScalingGroup'];
     const unknown = resourcesOf(stacks).filter(({ resource }) => !known.includes(resource.Type));
     expect(unknown.map(({ stack, id, resource }) => `${stack.name} ${id} ${resource.Type}`)).toEqual([]);
@@ -268,7 +268,7 @@ describe('the fixture environments', () => {
   });
 });
 
-test('a program reads the same figures as people', async () => {
+test('JSON and text output report the same amounts', async () => {
   const { folder } = written((stack) => machines(stack, 'webhead', { min: '4' }));
   const [forPrograms, forPeople] = await Promise.all([
     piclIdp(['cost', 'prod', '--assembly', folder, '--json']),
@@ -286,15 +286,15 @@ test('a program reads the same figures as people', async () => {
     recalled: false,
   });
   const said = forPeople.stdout.split('\n');
-  expect(said[0]).toBe(`prod: ${cost.dollarsAMonth} $ a month, on demand, at 12 requests a second on average`);
+  expect(said[0]).toBe(`prod: $${cost.dollarsAMonth} per month on demand, at an average of 12 requests per second`);
   expect(said).toContainEqual(expect.stringMatching(/^ {2}4 x c7g\.large +211\.70 {2}0\.0725 \$\/hour$/));
-  expect(said).toContainEqual(expect.stringMatching(/metrics every minute +8\.40 .*\(price from memory\)$/));
+  expect(said).toContainEqual(expect.stringMatching(/detailed monitoring +8\.40 .*\(price from memory\)$/));
 });
 
-test('without an assembly the error says how to make one', async () => {
+test('the error for a missing assembly explains how to create one', async () => {
   const { code, stderr } = await piclIdp(['cost', 'prod', '--assembly', '/nonexistent']);
   expect(code).toBe(1);
   expect(stderr).toMatch(
-    /^picl-idp: assembly: \/nonexistent\/manifest.json cannot be read; "npm run synth" in a checkout makes the assembly/,
+    /^picl-idp: assembly: cannot read \/nonexistent\/manifest.json; run "npm run synth" in a checkout to create it/,
   );
 });

@@ -1,4 +1,6 @@
-/** What `picl-idp doctor` finds in an account where templates were deployed: each check by itself, against moto and the calls that moto lacks. */
+/**
+ * Tests individual `picl-idp doctor` checks against stacks deployed to moto, with stubs for the APIs that moto lacks.
+ */
 
 import { BackupClient, CreateBackupVaultCommand } from '@aws-sdk/client-backup';
 import {
@@ -49,7 +51,7 @@ beforeAll(async () => {
   moto = await startMoto({ accountId: ACCOUNT });
   aws = await startWholeAws(moto.url, answers);
   Object.assign(process.env, moto.environment, { AWS_ENDPOINT_URL: aws.url });
-  // Moto takes its time over the first call of stacks, which is no fault of the check that would wait for it.
+  // Warm up moto, whose first CloudFormation call is slow.
   await fetch(moto.url, { method: 'POST', body: new URLSearchParams({ Action: 'ListStacks', Version: '2010-05-15' }) });
 }, MOTO_START_MS_MAX);
 afterAll(async () => {
@@ -63,7 +65,7 @@ beforeEach(async () => {
   answers['DescribeType'] = `<Schema>${JSON.stringify({ handlers: HANDLERS })}</Schema>`;
 });
 
-/** Has CloudFormation make a stack. @returns the physical ids, in the order of the template. */
+/** Creates a stack. @returns its physical ids in template order. */
 async function deploy({ name, region, template }: AssembledStack): Promise<readonly string[]> {
   const client = new CloudFormationClient({ region });
   const TemplateBody = JSON.stringify({ Resources: template.Resources });
@@ -91,15 +93,15 @@ describe('backups', () => {
     client.destroy();
   };
 
-  test('are well before the first deploy, and where each copy finds its vault', async () => {
-    const well = [{ subject: 'backups us-east-1', verdict: 'ok', detail: 'AWS Backup takes volumes' }];
+  test('pass before the first deploy, and when every destination vault exists', async () => {
+    const well = [{ subject: 'backups us-east-1', verdict: 'ok', detail: 'AWS Backup is enabled for EBS' }];
     expect(await found(backupsCheck, stacks)).toEqual(well);
     await makeVault('us-east-1');
     await makeVault('us-west-2');
     expect(await found(backupsCheck, stacks)).toEqual(well);
   });
 
-  test('whose copies have no vault yet are a fault, with the stack to deploy', async () => {
+  test('fail without a destination vault and name the stack to deploy', async () => {
     await makeVault('us-east-1');
     expect(await found(backupsCheck, stacks)).toEqual([
       {
@@ -111,7 +113,7 @@ describe('backups', () => {
     ]);
   });
 
-  test('that an account does not make of volumes are a fault', async () => {
+  test('fail if AWS Backup is not enabled for EBS', async () => {
     answers['DescribeRegionSettings'] = { ResourceTypeOptInPreference: { EBS: false } };
     expect(await found(backupsCheck, stacks)).toMatchObject([
       {
@@ -122,7 +124,7 @@ describe('backups', () => {
   });
 });
 
-test('health checks that were left inverted are a fault, which no alarm tells everywhere', async () => {
+test('reports health checks that were left inverted', async () => {
   const type = 'HTTPS';
   const [edge] = stacksWith({
     'prod-us-west-2-edge': (stack) => {
@@ -134,7 +136,7 @@ test('health checks that were left inverted are a fault, which no alarm tells ev
       });
     },
   }) as [AssembledStack];
-  expect(await found(healthChecksCheck, [edge])).toMatchObject([{ verdict: 'ok', detail: 'none stands yet' }]);
+  expect(await found(healthChecksCheck, [edge])).toMatchObject([{ verdict: 'ok', detail: 'not deployed yet' }]);
   const [, HealthCheckId] = await deploy(edge);
   expect(await found(healthChecksCheck, [edge])).toMatchObject([{ verdict: 'ok' }]);
   const client = new Route53Client({ region: REGION });
@@ -144,14 +146,14 @@ test('health checks that were left inverted are a fault, which no alarm tells ev
     {
       subject: 'health checks us-west-2',
       verdict: 'fault',
-      detail: 'clients are sent away, since these checks are inverted: tokens.example.org',
-      remedy: 'when the region is well: R=us-west-2; away --no-inverted, as docs/runbook.md has it',
+      detail: 'traffic is routed away because these health checks are inverted: tokens.example.org',
+      remedy: 'once the region is healthy: R=us-west-2; away --no-inverted (see docs/runbook.md)',
     },
   ]);
 });
 
-describe('what is left over', () => {
-  test('a log group or a component that no stack has is in the way of the next deploy, with the command that removes it', async () => {
+describe('orphaned resources', () => {
+  test('reports an orphaned log group or component with the command that deletes it', async () => {
     const [images] = stacksWith({
       'loadtest-us-east-1-images': (stack) => {
         new CfnLogGroup(stack, 'Words', { logGroupName: '/loadtest/words' });
@@ -159,7 +161,7 @@ describe('what is left over', () => {
       },
     }) as [AssembledStack];
     const subject = 'names of loadtest-us-east-1-images';
-    expect(await found(leftOverCheck, [images])).toEqual([{ subject, verdict: 'ok', detail: 'free, or its own' }]);
+    expect(await found(leftOverCheck, [images])).toEqual([{ subject, verdict: 'ok', detail: 'no conflicts' }]);
     const logs = new CloudWatchLogsClient({ region: REGION });
     for (const logGroupName of ['/loadtest/words', '/loadtest/words-of-others']) {
       await logs.send(new CreateLogGroupCommand({ logGroupName }));
@@ -171,7 +173,7 @@ describe('what is left over', () => {
       {
         subject,
         verdict: 'fault',
-        detail: `its deploy would fail, since these are there and not its own: /loadtest/words, ${COMPONENT}`,
+        detail: `the deploy would fail because these already exist outside the stack: /loadtest/words, ${COMPONENT}`,
         remedy:
           'aws logs delete-log-group --region us-east-1 --log-group-name /loadtest/words && ' +
           `aws imagebuilder delete-component --region us-east-1 --component-build-version-arn ${arn}/1`,
@@ -179,7 +181,7 @@ describe('what is left over', () => {
     ]);
   });
 
-  test('a log group of the stack that stands is its own', async () => {
+  test('accepts a log group that belongs to the deployed stack', async () => {
     const [logs] = stacksWith({
       'prod-us-east-1-logs': (stack) => void new CfnLogGroup(stack, 'Words', { logGroupName: '/prod/words' }),
     }) as [AssembledStack];
@@ -187,7 +189,7 @@ describe('what is left over', () => {
     expect(await found(leftOverCheck, [logs])).toMatchObject([{ verdict: 'ok' }]);
   });
 
-  test('a network that GuardDuty watched cannot go with its stack: a fault once its machines are gone, and none where stacks stay', async () => {
+  test('reports GuardDuty resources once the VPC has no instances, unless the stack has termination protection', async () => {
     const [network] = stacksWith({
       'loadtest-us-east-1-network': (stack) => void new CfnVPC(stack, 'Vpc', { cidrBlock: '10.0.0.0/16' }),
     }) as [AssembledStack];
@@ -203,7 +205,7 @@ describe('what is left over', () => {
       {
         subject: 'network of loadtest-us-east-1-network',
         verdict: 'ok',
-        detail: 'GuardDuty watches its machines; `npm run destroy` removes what it leaves behind',
+        detail: 'GuardDuty monitors its instances; `npm run destroy` removes the GuardDuty resources',
       },
     ]);
     await ec2.send(new TerminateInstancesCommand({ InstanceIds: [machine?.InstanceId ?? ''] }));
@@ -212,7 +214,7 @@ describe('what is left over', () => {
       {
         subject: 'network of loadtest-us-east-1-network',
         verdict: 'fault',
-        detail: expect.stringMatching(/^AWS will not delete it with its stack, since GuardDuty has vpce-\w+ in it$/),
+        detail: expect.stringMatching(/^the VPC cannot be deleted while it contains GuardDuty's vpce-\w+$/),
         remedy: 'npm run destroy -- loadtest removes them',
       },
     ]);
@@ -222,7 +224,7 @@ describe('what is left over', () => {
 
 alarmsCases();
 
-describe('the rights of CloudFormation', () => {
+describe("the CloudFormation execution role's permissions", () => {
   const stacks = stacksWith({ 'prod-us-east-1-secrets': (stack) => void new CfnSecret(stack, 'Key', {}) });
 
   async function withPolicy(...Statement: readonly object[]): Promise<readonly Finding[]> {
@@ -238,18 +240,18 @@ describe('the rights of CloudFormation', () => {
   }
   const all = { Effect: 'Allow', Action: 'secretsmanager:*', Resource: '*' };
 
-  test('that are enough for what AWS lists are said to be', async () =>
+  test('pass if they cover every action in the resource schemas', async () =>
     expect(await withPolicy(all)).toEqual([
-      { subject: 'rights of CloudFormation', verdict: 'ok', detail: 'enough for 1 types' },
+      { subject: 'rights of CloudFormation', verdict: 'ok', detail: 'sufficient for 1 resource types' },
     ]));
 
-  test('that lack or deny an action which AWS lists are told of, by the type of resource', async () =>
+  test('are reported by resource type if an action is missing or denied', async () =>
     expect(await withPolicy(all, { Effect: 'Deny', Action: ['secretsmanager:Get*Value'], Resource: '*' })).toEqual([
       {
         subject: 'rights of CloudFormation',
         verdict: 'cannot-tell',
         detail:
-          'AWS lists actions that its policies do not allow, and may need them for AWS::SecretsManager::Secret (secretsmanager:GetSecretValue)',
+          'the execution role lacks permissions that may be needed for AWS::SecretsManager::Secret (secretsmanager:GetSecretValue)',
       },
     ]));
 });

@@ -1,4 +1,4 @@
-/** What `picl-idp doctor` says about images that are not baked yet, or that another account shares. */
+/** Tests the `picl-idp doctor` checks for images that are not baked yet or are shared by another account. */
 
 import { CreateAliasCommand, CreateKeyCommand, KMSClient, ListGrantsCommand } from '@aws-sdk/client-kms';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';

@@ -1,7 +1,7 @@
 /** `picl-idp doctor` against moto. */
 
-// Moto has no account of SES and only some quotas of VPCs: for these two a small server of this file answers as AWS's reference says, and the
-// SDK's own settings lead there.
+// Moto lacks SES GetAccount and most service quotas. A stub server in this file implements both from the AWS API
+// reference, and the SDK's endpoint variables point to it.
 
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -90,7 +90,7 @@ beforeEach(() => {
   };
 });
 
-/** One of everything that doctor looks at. */
+/** Adds one resource of each type that doctor checks. */
 function buildAll(
   stack: Parameters<Parameters<typeof writeAssembly>[1][string]>[0],
   destinationPrefixListId: string,
@@ -141,7 +141,7 @@ async function createPolicy(name: string): Promise<string> {
   return made?.Arn ?? '';
 }
 
-/** GetAccount of SES v2, and GetServiceQuota. */
+/** Starts a stub for SES v2 GetAccount and for GetServiceQuota. */
 async function startAnswers(): Promise<Server> {
   const server = createServer((request, response) => {
     let body = '';
@@ -171,7 +171,7 @@ async function startAnswers(): Promise<Server> {
   return server;
 }
 
-/** One region, whose facts are those of moto, and no ring. */
+/** Returns a single-region environment without Cassandra whose zones match moto's. */
 function environmentWith(changes: Partial<Environment> = {}): Environment {
   const zones = [{ name: 'us-east-1b', id: 'use1-az1', slot: 0 }];
   const regions = [{ ...primaryRegion(PROD), zones, ringNodes: [] }];
@@ -199,13 +199,13 @@ async function diagnosed({ changes, assembly: one = assembly, fix = false, resol
   return { code, faults, findings, of: (subject: string) => findings.find((finding) => finding.subject === subject) };
 }
 
-test('an account that lacks only what the template cannot give is told so, subject by subject', async () => {
+test('reports a verdict for every check and a fix for every failure', async () => {
   const { code, faults, findings } = await diagnosed();
   expect(code).toBe(1);
   expect(findings.map(({ subject, verdict }) => [subject, verdict])).toEqual([
     ['credentials', 'ok'],
     ['bootstrap us-east-1', 'ok'],
-    // Moto knows no types of resources.
+    // Moto has no resource type schemas.
     ['rights of CloudFormation', 'cannot-tell'],
     ['service-linked role of autoscaling.amazonaws.com', 'fault'],
     ['service-linked role of opensearchservice.amazonaws.com', 'fault'],
@@ -226,22 +226,22 @@ test('an account that lacks only what the template cannot give is told so, subje
   for (const { verdict, remedy } of findings) expect(remedy !== undefined).toBe(verdict === 'fault');
 });
 
-test('--fix makes the service-linked roles and nothing else, and a second time finds them', async () => {
+test('--fix creates only the service-linked roles and is idempotent', async () => {
   const rolesOf = async () =>
     (await iam.send(new ListRolesCommand({ PathPrefix: '/aws-service-role/' }))).Roles?.length;
   expect(await rolesOf()).toBe(0);
   const subject = 'service-linked role of opensearchservice.amazonaws.com';
-  expect((await diagnosed()).of(subject)?.remedy).toBe('picl-idp doctor prod --fix makes it');
+  expect((await diagnosed()).of(subject)?.remedy).toBe('run picl-idp doctor prod --fix to create it');
   expect((await diagnosed({ fix: true })).of(subject)).toMatchObject({
     verdict: 'ok',
-    detail: expect.stringMatching(/, made now$/),
+    detail: expect.stringMatching(/, just created$/),
   });
   expect(await rolesOf()).toBe(2);
-  expect((await diagnosed({ fix: true })).of(subject)?.detail).not.toContain('made now');
+  expect((await diagnosed({ fix: true })).of(subject)?.detail).not.toContain('just created');
   expect(await rolesOf()).toBe(2);
 });
 
-test('a zone that nobody, or somebody else, is delegated to is a fault that names the servers to set', async () => {
+test('reports a missing or wrong DNS delegation with the name servers to set', async () => {
   const nothing = Object.assign(new Error('queryNs ENOTFOUND'), { code: 'ENOTFOUND' });
   const sorted = nameServers.toSorted().join(', ');
   const remedy = `at the parent zone or the registrar of idp.example.org, set NS records to ${sorted}`;
@@ -249,7 +249,7 @@ test('a zone that nobody, or somebody else, is delegated to is a fault that name
   expect(nobody.of(`zone ${zoneId}`)).toEqual({
     subject: `zone ${zoneId}`,
     verdict: 'fault',
-    detail: `idp.example.org is delegated to nobody, its name servers are ${sorted}`,
+    detail: `idp.example.org is delegated to no name servers, expected ${sorted}`,
     remedy,
   });
   const other = await diagnosed({ resolveNs: async () => ['ns1.other.example.'] });
@@ -261,33 +261,33 @@ test('a zone that nobody, or somebody else, is delegated to is a fault that name
   });
 });
 
-test('a zone that is not there, or does not hold a name of the environment, is a fault', async () => {
+test("fails if the hosted zone is missing or does not contain the environment's DNS names", async () => {
   const gone = 'Z0PROD789ABCDEFGHIJK';
   const { of } = await diagnosed({ changes: { publicZone: { id: gone, name: 'idp.example.org' } } });
   expect(of(`zone ${gone}`)).toMatchObject({
     verdict: 'fault',
-    detail: 'the account has no public zone of this id',
+    detail: 'the account has no public hosted zone with this id',
   });
   const outside = await diagnosed({ changes: { accountsName: 'accounts.other.example.org' } });
   expect(outside.of(`zone ${zoneId}`)?.detail).toBe(
-    'is idp.example.org, which does not hold accounts.other.example.org',
+    'is idp.example.org, which does not contain accounts.other.example.org',
   );
 });
 
-test('the sandbox of SES is a fault where mail is sent, and nobody asks where none is', async () => {
+test('reports the SES sandbox only if the environment uses SES', async () => {
   answers.sandbox = true;
   expect((await diagnosed()).of('mail us-east-1')).toMatchObject({
     verdict: 'fault',
-    remedy: expect.stringMatching(/^ask for production access in us-east-1: /),
+    remedy: expect.stringMatching(/^request production access in us-east-1: /),
   });
   const { findings } = await diagnosed({ changes: { mail: { via: 'sink' } } });
   expect(findings.length).toBeGreaterThan(0);
   expect(findings.filter(({ subject }) => subject.startsWith('mail'))).toEqual([]);
 });
 
-test("a quota holds the templates' largest and what others use, or is a fault with the command that asks for more", async () => {
+test('fails if a quota is below peak plus existing usage, and suggests the increase request', async () => {
   const subject = 'quota us-east-1: elastic addresses';
-  expect((await diagnosed()).of(subject)?.detail).toBe('wanted 1 at the most, 0 used by others, allowed 5');
+  expect((await diagnosed()).of(subject)?.detail).toBe('needs up to 1, other resources use 0, the quota is 5');
   const tags = [{ Key: 'picl-idp:environment', Value: 'prod' }];
   const own = new AllocateAddressCommand({
     Domain: 'vpc',
@@ -300,27 +300,27 @@ test("a quota holds the templates' largest and what others use, or is a fault wi
   const { of } = await diagnosed();
   expect(of(subject)).toMatchObject({
     verdict: 'fault',
-    detail: 'wanted 1 at the most, 5 used by others, allowed 5',
+    detail: 'needs up to 1, other resources use 5, the quota is 5',
     remedy:
       'aws service-quotas request-service-quota-increase --region us-east-1 --service-code ec2 ' +
       '--quota-code L-0263D0A3 --desired-value 6',
   });
-  // Six machines of two processors; the default VPC and one more are somebody else's.
+  // Six instances with two vCPUs each. The default VPC and one other are outside the environment.
   expect(of('quota us-east-1: processors of standard machines')?.detail).toBe(
-    'wanted 12 at the most, 0 used by others, allowed 11',
+    'needs up to 12, other resources use 0, the quota is 11',
   );
-  expect(of('quota us-east-1: VPCs')?.detail).toBe('wanted 1 at the most, 2 used by others, allowed 5');
+  expect(of('quota us-east-1: VPCs')?.detail).toBe('needs up to 1, other resources use 2, the quota is 5');
 });
 
-test('a code that AWS has given to another quota is told', async () => {
+test('reports a quota code that refers to a different quota', async () => {
   answers.names['L-F678F1CE'] = 'Subnets per VPC';
   expect((await diagnosed()).of('quota us-east-1: VPCs')).toMatchObject({
     verdict: 'cannot-tell',
-    detail: 'Error: vpc L-F678F1CE is "Subnets per VPC", wanted: VPCs',
+    detail: 'Error: vpc L-F678F1CE is "Subnets per VPC", expected: VPCs',
   });
 });
 
-test('what AWS will not tell is no fault, and the rest is told all the same', async () => {
+test('an AWS error makes one check inconclusive and the others still run', async () => {
   answers.quotas = {};
   const { of } = await diagnosed();
   expect(of('quota us-east-1: VPCs')).toEqual({
@@ -348,16 +348,16 @@ test.each([
   expect(outdated?.remedy?.split(':policy/')[1]).toBe(ending);
 });
 
-test('a region that was not bootstrapped, too early, or with every right, is a fault with the command to run', async () => {
+test('reports a missing, outdated or administrator-level bootstrap with the command to run', async () => {
   const remedy = expect.stringMatching(
     /^npx cdk bootstrap aws:\/\/333333333333\/us-east-1 --termination-protection --cloudformation-execution-policies \S+$/,
   );
-  // Moto starts without AWS's own policies; one of the same name stands for it.
+  // Moto starts without AWS managed policies, so create one with the same name.
   const policyArn = await createPolicy(EVERYTHING);
   await iam.send(new AttachRolePolicyCommand({ RoleName: ROLE, PolicyArn: policyArn }));
   const everything = (await diagnosed()).of('bootstrap us-east-1');
   await iam.send(new DetachRolePolicyCommand({ RoleName: ROLE, PolicyArn: policyArn }));
-  const detail = 'CloudFormation works with AdministratorAccess, wanted: a policy of your own';
+  const detail = 'the CloudFormation execution role has AdministratorAccess, expected a custom policy';
   expect(everything).toEqual({ subject: 'bootstrap us-east-1', verdict: 'fault', detail, remedy });
   const ssm = new SSMClient({ region: REGION });
   const put = { Name: '/cdk-bootstrap/hnb659fds/version', Type: 'String', Overwrite: true } as const;
@@ -368,12 +368,12 @@ test('a region that was not bootstrapped, too early, or with every right, is a f
   const west = writeAssembly(ACCOUNT, { 'prod-us-west-2-network': () => undefined });
   expect((await diagnosed({ assembly: west })).of('bootstrap us-west-2')).toMatchObject({
     verdict: 'fault',
-    detail: 'was never done',
+    detail: 'the region is not bootstrapped',
   });
   west.remove();
 });
 
-test('zones that this account calls otherwise, and a list of addresses that is not the region’s, are faults', async () => {
+test('reports a wrong AZ mapping and a wrong S3 prefix list', async () => {
   const odd = writeAssembly(ACCOUNT, {
     'prod-us-east-1-network': (stack) => {
       new CfnSecurityGroupEgress(stack, 'ToS3', {
@@ -389,37 +389,37 @@ test('zones that this account calls otherwise, and a list of addresses that is n
   odd.remove();
   expect(of('zones us-east-1')).toMatchObject({
     verdict: 'fault',
-    detail: 'us-east-1a is use1-az6, the templates say use1-az1',
+    detail: 'us-east-1a is use1-az6, but the templates use use1-az1',
     remedy: expect.stringContaining('us-east-1b use1-az1'),
   });
   expect(of('address list of S3 us-east-1')?.detail).toBe(
-    `the templates say pl-0, com.amazonaws.us-east-1.s3 is ${prefixListId}`,
+    `the templates use pl-0, but com.amazonaws.us-east-1.s3 is ${prefixListId}`,
   );
 });
 
-test('a machine that a zone does not have is a fault, and so is one that AWS describes otherwise', async () => {
+test('reports an instance type that an Availability Zone does not offer', async () => {
   const zones = [{ name: 'us-east-1e', id: 'use1-az3', slot: 0 }];
   const regions = [{ ...primaryRegion(PROD), zones, ringNodes: [] }];
   expect((await diagnosed({ changes: { regions } })).of('instance types us-east-1')).toMatchObject({
     verdict: 'fault',
-    detail: 'm5.large is not to be had in use1-az3',
+    detail: 'm5.large is not offered in use1-az3',
   });
 });
 
-test('in another account nothing else is asked, and nothing is put right', async () => {
+test('runs no other check or fix in the wrong account', async () => {
   const { code, findings } = await diagnosed({ changes: { account: '210987654321' }, fix: true });
   expect(code).toBe(1);
   expect(findings).toEqual([
     {
       subject: 'credentials',
       verdict: 'fault',
-      detail: 'credentials: got those of account 333333333333, allowed: account 210987654321',
-      remedy: 'use credentials of account 210987654321, for example by AWS_PROFILE',
+      detail: 'credentials: got account 333333333333, expected account 210987654321',
+      remedy: 'use credentials for account 210987654321, for example by setting AWS_PROFILE',
     },
   ]);
 });
 
-test('an operator reads the faults with what to do about them', async () => {
+test('text output shows each failure with its fix', async () => {
   const network = writeAssembly(ACCOUNT, {
     'prod-us-west-2-logs': (stack) => void new CfnDomain(stack, 'Search', {}),
   });
@@ -430,10 +430,10 @@ test('an operator reads the faults with what to do about them', async () => {
   network.remove();
   expect({ code, stderr }).toEqual({ code: 1, stderr: '' });
   expect(stdout).toContain(
-    'FAULT        bootstrap us-west-2: was never done\n' +
+    'FAULT        bootstrap us-west-2: the region is not bootstrapped\n' +
       '             -> npx cdk bootstrap aws://333333333333/us-west-2 --termination-protection ' +
       '--cloudformation-execution-policies arn:aws:iam::333333333333:policy/picl-idp-deploy\n',
   );
   expect(stdout).toMatch(/^ok {11}credentials: account 333333333333\n/);
-  expect(stdout).toMatch(/\nprod: \d+ ok, \d+ at fault, \d+ cannot be told\n$/);
+  expect(stdout).toMatch(/\nprod: \d+ ok, \d+ failed, \d+ unknown\n$/);
 });

@@ -1,4 +1,4 @@
-/** Authorities are replaced in three steps, and none is taken while somebody would be locked out. */
+/** Tests the three-step CA rotation, in which no step may lock out an instance. */
 
 import { X509Certificate } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -28,7 +28,7 @@ const NODES = [
 let folder: string;
 let store: SecretStore;
 let secrets: readonly DeclaredSecret[];
-/** What each node has taken up. */
+/** The secret that each node has loaded. */
 let taken: Map<string, NodeSecret>;
 let written: string[];
 let oldMachines: readonly string[];
@@ -77,7 +77,7 @@ const parts = (): AuthoritiesParts => ({
   onWritten: ({ name }) => void written.push(name),
 });
 
-test('at each step every certificate in use is trusted by everybody, whether or not they took up the newest secret', async () => {
+test('nodes trust each other at every step, whether or not they have loaded the newest secret', async () => {
   const stages: NodeSecret[] = [await nodeSecret('ring-1')];
   for (const step of [prepareAuthorities, promoteAuthorities, retireAuthorities]) {
     await step(parts());
@@ -105,31 +105,31 @@ function isTrusted(certificatePem: string, authorityPem: string): boolean {
   return authorities.some((pem) => new X509Certificate(certificatePem).verify(new X509Certificate(pem).publicKey));
 }
 
-test('steps out of their order are refused, and change nothing', async () => {
-  await expect(promoteAuthorities(parts())).rejects.toThrow('there is no next authority: first run');
+test('out-of-order steps are rejected and change nothing', async () => {
+  await expect(promoteAuthorities(parts())).rejects.toThrow('there is no next CA: run');
   await prepareAuthorities(parts());
   written = [];
-  await expect(retireAuthorities(parts())).rejects.toThrow('the next authority does not sign yet');
+  await expect(retireAuthorities(parts())).rejects.toThrow('the next CA has not been promoted');
   await prepareAuthorities(parts());
   expect(written).toEqual([]);
   await takeUp('ring-1', 'ring-2');
   await promoteAuthorities(parts());
-  await expect(prepareAuthorities(parts())).rejects.toThrow('the authorities before are still trusted');
+  await expect(prepareAuthorities(parts())).rejects.toThrow('the previous CAs are still trusted');
 });
 
-test('the next authority does not sign before all ring nodes trust it, and all machines that read their secret at start', async () => {
+test('promote is rejected until all Cassandra nodes and service instances trust the next CA', async () => {
   await prepareAuthorities(parts());
   await takeUp('ring-1');
-  await expect(promoteAuthorities(parts())).rejects.toThrow('ring-2 did not take up the newest secret yet');
+  await expect(promoteAuthorities(parts())).rejects.toThrow('the newest secret is not yet loaded on ring-2');
   await takeUp('ring-2');
   oldMachines = ['i-1 in us-west-2'];
   await expect(promoteAuthorities(parts())).rejects.toThrow('i-1 in us-west-2 (webhead) started before');
   oldMachines = [];
   await promoteAuthorities(parts());
-  await expect(retireAuthorities(parts())).rejects.toThrow('ring-1, ring-2 did not take up the newest secret yet');
+  await expect(retireAuthorities(parts())).rejects.toThrow('the newest secret is not yet loaded on ring-1, ring-2');
 });
 
-test('a step that was stopped goes on, also when others see half of it', async () => {
+test('an interrupted step resumes where it stopped', async () => {
   await prepareAuthorities(parts());
   await takeUp('ring-1', 'ring-2');
   let writes = 0;
@@ -154,8 +154,8 @@ test('a step that was stopped goes on, also when others see half of it', async (
   ]);
 });
 
-test('no secret of a role is written while the ring may have a password that it would lose', async () => {
-  pending = 'the ring does not know the newest password of webhead';
+test('no secret is written while a password rotation is unfinished', async () => {
+  pending = 'the newest password of webhead is not yet applied to Cassandra';
   await expect(prepareAuthorities(parts())).rejects.toThrow(pending);
   expect(written).toEqual([]);
 });

@@ -30,7 +30,7 @@ const HEX_KEY = expect.stringMatching(/^[0-9a-f]{64}$/);
 let moto: Moto;
 let client: SecretsManagerClient;
 let other: SecretsManagerClient;
-/** Of each test's own name, so that none finds what another left. */
+/** Has a unique name per test, to isolate the tests. */
 let environment: Environment;
 let secrets: readonly DeclaredSecret[];
 let tests = 0;
@@ -54,7 +54,7 @@ const nameOf = (secret: string, { name } = environment) => `picl-idp/${name}/${s
 const init = ({ of = environment, dryRun = false, json = false } = {}) =>
   said((output) => initKeys(of, { dryRun, json }, output));
 
-/** What deploying the secrets' stack does: secrets without a value, and their replicas. */
+/** Simulates deploying the secrets stack: creates empty secrets and their replicas. */
 async function deploy(declared: readonly DeclaredSecret[]): Promise<void> {
   for (const { name, replicaRegions } of declared) {
     const replicas = replicaRegions.map((region) => ({ Region: region }));
@@ -62,7 +62,7 @@ async function deploy(declared: readonly DeclaredSecret[]): Promise<void> {
   }
 }
 
-/** @param secret its whole name, or what follows the environment's. */
+/** @param secret the full name, or the part after the environment prefix. */
 const fullName = (secret: string) => (secret.startsWith('picl-idp/') ? secret : nameOf(secret));
 
 async function storedValue(secret: string, from: SecretsManagerClient = client) {
@@ -76,16 +76,16 @@ async function versionsOf(secret: string): Promise<number> {
 }
 
 test(
-  'each declared secret gets a value that its reader understands, in both regions, and none is shown',
+  'stores a valid value for every secret in both regions and prints none of them',
   async () => {
     await deploy(secrets);
     const { code, stdout, stderr } = await init();
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     const said = stdout.trimEnd().split('\n');
     expect(said.slice(0, 3)).toEqual([
-      `${nameOf('ring-authority/nodes')}: made`,
-      `${nameOf('ring-authority/clients')}: made`,
-      `${nameOf('log-authority')}: made`,
+      `${nameOf('ring-authority/nodes')}: created`,
+      `${nameOf('ring-authority/clients')}: created`,
+      `${nameOf('log-authority')}: created`,
     ]);
     expect(said.slice(3, -1).sort()).toEqual(
       [
@@ -93,10 +93,10 @@ test(
         ...['ring-node/ring-1', 'ring-node/ring-7', 'ring-role/dbwriter', 'ring-role/operator'],
         ...['ring-role/tokenserver', 'ring-role/webhead', 'sealing-keyring', 'token-key-set'],
         ...['token-signing', 'tokenserver-dbwriter', 'webhead-dbwriter', 'webhead-keysigner'],
-      ].map((name) => `${nameOf(name)}: made`),
+      ].map((name) => `${nameOf(name)}: created`),
     );
-    // The witness has those of ring nodes, and what it sends its lines with.
-    expect(said.at(-1)).toBe('22 copies in other regions are in sync');
+    // The witness region also has replicas of the Cassandra node and log agent secrets.
+    expect(said.at(-1)).toBe('22 replicas in other regions are in sync');
     const keySets = [await storedValue('idp-key-set'), await storedValue('token-key-set')];
     const signing = keySets.flatMap((keySet) =>
       keySetSchema.parse(keySet).keys.map(({ publicKeyPem }) => publicKeyPem),
@@ -123,7 +123,7 @@ test(
 );
 
 test(
-  "a ring node's certificates name its address and its own name, and are signed by the right authority",
+  "a Cassandra node's certificates contain its IP address and DNS name and are issued by the right CA",
   async () => {
     await deploy(secrets);
     await init();
@@ -162,7 +162,7 @@ test(
 );
 
 test(
-  'the logs have one authority, a certificate for the name of the routers, and one for all that send them lines',
+  'log shipping gets one CA, one router certificate and one shared agent certificate',
   async () => {
     await deploy(secrets);
     await init();
@@ -187,14 +187,14 @@ test(
 );
 
 test(
-  'a second run keeps every value, and one that was stopped goes on where it was',
+  'keeps existing values and fills only the empty secrets',
   async () => {
     await deploy(secrets);
     const byHand = { current: { id: 'webhead-dbwriter-1', key: '0'.repeat(64) } };
     const put = { SecretId: nameOf('webhead-dbwriter'), SecretString: JSON.stringify(byHand) };
     await client.send(new PutSecretValueCommand(put));
     const { stdout } = await init();
-    expect(stdout).toContain(`${nameOf('webhead-dbwriter')}: kept, it has a value\n`);
+    expect(stdout).toContain(`${nameOf('webhead-dbwriter')}: unchanged, already has a value\n`);
     expect(await storedValue('webhead-dbwriter')).toEqual(byHand);
     const before = await Promise.all(secrets.map(({ name }) => storedValue(name)));
     const { code, stdout: again } = await init({ json: true });
@@ -215,14 +215,14 @@ test(
 );
 
 test(
-  'two runs at once, each a process of its own, make each value once',
+  'two concurrent processes store each value once',
   async () => {
     const declared = declaredSecrets(PROD);
     await deploy(declared);
-    // The folder of templates, which no run needs, may still be named.
+    // The obsolete --assembly option is still accepted.
     const parameters = ['keys', 'init', PROD.name, '--assembly', 'nowhere', '--json'];
     const runs = await Promise.all([1, 2].map(() => piclIdp(parameters, moto.environment)));
-    const stderr = '--assembly is no longer read: the environment is as regions/ has it, not as nowhere does\n';
+    const stderr = '--assembly is ignored: the environment is read from regions/, not from nowhere\n';
     expect(runs.map(({ code, stderr }) => ({ code, stderr }))).toEqual([1, 2].map(() => ({ code: 0, stderr })));
     const states = runs.flatMap(({ stdout }) => JSON.parse(stdout).secrets);
     for (const { name } of declared) {
@@ -237,25 +237,25 @@ test(
 );
 
 test(
-  'a dry run makes nothing',
+  'a dry run writes nothing',
   async () => {
     await deploy(secrets);
     const { code, stdout } = await init({ dryRun: true });
     expect(code).toBe(0);
     expect(stdout.trimEnd().split('\n')).toHaveLength(secrets.length);
-    expect(stdout).toContain(`${nameOf('idp-key-set')}: would be made\n`);
+    expect(stdout).toContain(`${nameOf('idp-key-set')}: would be created\n`);
     for (const { name } of secrets) expect(await versionsOf(name)).toBe(0);
   },
   RUN_MS_MAX,
 );
 
 test(
-  'while a secret is not there nothing is made, and the error says what to deploy',
+  'writes nothing if a secret is missing, and names the stack to deploy',
   async () => {
     await deploy(secrets.slice(0, -1));
     await expect(init()).rejects.toThrow(
-      `secrets are not there: ${nameOf('ring-node/ring-7')} in us-east-1; ` +
-        `first deploy them: npx cdk deploy ${environment.name}-us-east-1-secrets`,
+      `secrets not found: ${nameOf('ring-node/ring-7')} in us-east-1; ` +
+        `deploy them first: npx cdk deploy ${environment.name}-us-east-1-secrets`,
     );
     expect(await versionsOf('idp-key-set')).toBe(0);
   },
@@ -263,16 +263,16 @@ test(
 );
 
 test(
-  'a copy that failed is asked for once more, and told when it fails again',
+  'retries a failed replication once, then reports it',
   async () => {
-    // Moto lets a copy fail, as AWS does, when a secret of its name is in the other region already.
+    // Like AWS, moto fails the replication if the other region already has a secret with that name.
     const name = nameOf('idp-key-set');
     await other.send(new CreateSecretCommand({ Name: name, SecretString: 'another' }));
     await deploy(secrets);
     const { code, stdout, stderr } = await init();
     expect(code).toBe(1);
-    expect(stdout).toContain(`${name}: made\n`);
-    expect(stderr).toMatch(new RegExp(`^${name}: the copy in us-west-2 is not in sync \\(.+\\); run this again\n$`));
+    expect(stdout).toContain(`${name}: created\n`);
+    expect(stderr).toMatch(new RegExp(`^${name}: the replica in us-west-2 is not in sync \\(.+\\); run this again\n$`));
     await other.send(new DeleteSecretCommand({ SecretId: name, ForceDeleteWithoutRecovery: true }));
     expect(await init()).toMatchObject({ code: 0, stderr: '' });
   },
@@ -280,16 +280,14 @@ test(
 );
 
 test(
-  'credentials of another account, or none, are refused before any secret is asked for',
+  'rejects missing or wrong-account credentials before reading any secret',
   async () => {
     await expect(init({ of: { ...environment, account: '210987654321' } })).rejects.toThrow(
-      'credentials: got those of account 333333333333, allowed: account 210987654321',
+      'credentials: got account 333333333333, expected account 210987654321',
     );
     const { code, stdout, stderr } = await piclIdp(['keys', 'init', PROD.name], { AWS_ENDPOINT_URL: moto.url });
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
-    expect(stderr).toMatch(
-      /^picl-idp: credentials: AWS does not take them, allowed: those of account 333333333333: .+\n$/,
-    );
+    expect(stderr).toMatch(/^picl-idp: credentials: missing or rejected by AWS, expected account 333333333333: .+\n$/);
   },
   RUN_MS_MAX,
 );
@@ -297,18 +295,18 @@ test(
 test('an environment that declares no secrets has nothing to fill', async () =>
   expect(await init({ of: DEV })).toEqual({
     code: 0,
-    stdout: 'dev declares no secrets: its machine makes its own\n',
+    stdout: 'dev declares no secrets: its single instance generates them\n',
     stderr: '',
   }));
 
-test('an environment that this checkout does not have is refused with those there are', async () =>
+test('rejects an unknown environment and lists the known ones', async () =>
   expect(await piclIdp(['keys', 'init', 'stage'])).toEqual({
     code: 1,
     stdout: '',
     stderr: 'picl-idp: environment: got "stage", allowed: dev, loadtest, prod\n',
   }));
 
-/** Every string of a value that nobody may see: all but certificates, names and ids. */
+/** Returns the confidential strings in a value: everything except certificates, names and ids. */
 function secretStrings(value: unknown): readonly string[] {
   if (typeof value === 'string') return /PRIVATE KEY|^[0-9a-f]{64}$/.test(value) ? [value.slice(0, 200)] : [];
   return typeof value === 'object' && value !== null ? Object.values(value).flatMap(secretStrings) : [];

@@ -1,4 +1,4 @@
-/** `picl-idp keys renew` against moto's Secrets Manager, and what `doctor` says of certificates. */
+/** Tests `picl-idp keys renew` and doctor's certificate check against moto's Secrets Manager. */
 
 import { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -36,7 +36,7 @@ const WITH_CERTIFICATES = [
 let moto: Moto;
 let client: SecretsManagerClient;
 let other: SecretsManagerClient;
-/** Of each test's own name, so that none finds what another left. */
+/** Has a unique name per test, to isolate the tests. */
 let environment: Environment;
 let tests = 0;
 
@@ -61,7 +61,7 @@ const examined = () =>
   certificatesCheck.run({ environment, stacks: [], fix: false, resolveNs: async () => [], contact: undefined });
 const inDays = (days: number) => new Date(Date.now() + days * DAY_MS).toISOString().slice(0, 10);
 
-/** What deploying the secrets' stack does: secrets without a value, and their replicas. */
+/** Simulates deploying the secrets stack: creates empty secrets and their replicas. */
 async function deploy(): Promise<void> {
   for (const { name, replicaRegions } of declaredSecrets(environment)) {
     const replicas = replicaRegions.map((region) => ({ Region: region }));
@@ -82,7 +82,7 @@ async function put(secret: string, value: unknown): Promise<void> {
   await client.send(new PutSecretValueCommand({ SecretId: nameOf(secret), SecretString: JSON.stringify(value) }));
 }
 
-/** Gives a ring node a certificate for clients that was made so many days ago. */
+/** Replaces a node's client-facing certificate with one issued `days` ago. */
 async function age(node: string, days: number): Promise<void> {
   const authority = await storedValue('ring-authority/clients');
   const identity = { address: '10.20.40.20', domainNames: [`${node}.internal.idp.example.org`] } as const;
@@ -91,7 +91,7 @@ async function age(node: string, days: number): Promise<void> {
 }
 
 test(
-  'doctor says that certificates are missing, hold, or end soon, and names the command',
+  'doctor reports missing, valid and expiring certificates with the command to run',
   async () => {
     expect((await examined()).map(({ verdict }) => verdict)).toEqual(WITH_CERTIFICATES.map(() => 'cannot-tell'));
     await deploy();
@@ -111,11 +111,11 @@ test(
     expect((await examined()).filter(({ verdict }) => verdict !== 'ok')).toEqual([
       {
         ...{ subject: `certificate ${nameOf('log-router')}`, verdict: 'fault', remedy },
-        detail: expect.stringMatching(/^ends on \d{4}-\d\d-\d\d, in 5[45] days$/),
+        detail: expect.stringMatching(/^expires on \d{4}-\d\d-\d\d, in 5[45] days$/),
       },
       {
         ...{ subject: `certificate ${nameOf('ring-node/ring-1')}`, verdict: 'fault', remedy },
-        detail: `ended on ${inDays(-1)}`,
+        detail: `expired on ${inDays(-1)}`,
       },
     ]);
   },
@@ -123,7 +123,7 @@ test(
 );
 
 test(
-  'certificates are renewed by the authority that stands, for the same names, and those that were just made are kept',
+  'renews certificates with the same CA and names, and skips recently issued ones',
   async () => {
     await deploy();
     await init();
@@ -131,13 +131,13 @@ test(
     const before = await storedValue('ring-node/ring-1');
     const sorted = (text: string) => text.trimEnd().split('\n').sort();
     const kept = ['log-agent', 'log-router', 'ring-node/ring-7'].map(
-      (name) => `${nameOf(name)}: kept, it holds until ${inDays(730)}`,
+      (name) => `${nameOf(name)}: unchanged, valid until ${inDays(730)}`,
     );
-    const wouldRenew = `${nameOf('ring-node/ring-1')}: would be renewed, it ends on ${inDays(170)}`;
+    const wouldRenew = `${nameOf('ring-node/ring-1')}: would be renewed, expires on ${inDays(170)}`;
     expect(sorted((await renew({ dryRun: true })).stdout)).toEqual([...kept, wouldRenew].sort());
     expect(await storedValue('ring-node/ring-1')).toEqual(before);
-    const renewed = `${nameOf('ring-node/ring-1')}: renewed, until ${inDays(730)}`;
-    const copies = '2 copies in other regions are in sync';
+    const renewed = `${nameOf('ring-node/ring-1')}: renewed, valid until ${inDays(730)}`;
+    const copies = '2 replicas in other regions are in sync';
     const { code, stdout } = await renew();
     expect({ code, lines: sorted(stdout) }).toEqual({ code: 0, lines: [...kept, renewed, copies].sort() });
     const after = await storedValue('ring-node/ring-1', other);
@@ -156,7 +156,7 @@ test(
 );
 
 test(
-  'of two who replace one version of a secret one is heard, and what it had before can still be read',
+  'one of two concurrent replacements wins, and the previous value stays readable',
   async () => {
     await deploy();
     await init();
@@ -170,7 +170,7 @@ test(
     expect([...made].sort()).toEqual(['made', 'there']);
     expect(await store.read(secret, z.unknown())).toEqual({ value: made[0] === 'made' ? 'one' : 'other' });
     expect(await store.readPrevious(secret, z.unknown())).toEqual(first);
-    // Moto counts in seconds.
+    // Moto's timestamps have one-second resolution.
     await sleep(1100);
     const then = { at: Date.now(), value: await store.read(secret, z.unknown()) };
     await sleep(1100);
@@ -183,7 +183,7 @@ test(
 );
 
 test(
-  'machines that started before a moment are found by their role',
+  'finds instances by role and launch time',
   async () => {
     const machines = new EC2Client({
       ...{ endpoint: moto.url, region: 'us-west-2' },
@@ -218,7 +218,7 @@ test(
   RUN_MS_MAX,
 );
 
-test('an environment of one machine has no certificates to renew', () =>
+test('a single-instance environment has no certificates to renew', () =>
   expect(() => environmentKeys(DEV)).toThrow(
-    'environment: got dev, allowed: one of two regions; its machine makes its own secrets',
+    'environment: got dev, expected a two-region environment; a single instance generates its own secrets',
   ));

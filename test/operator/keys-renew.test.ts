@@ -1,4 +1,4 @@
-/** Certificates and passwords are renewed in their secrets: what is due, once, and never so that the ring's own password is lost. */
+/** Tests certificate renewal and password rotation, which must never lose the password that Cassandra uses. */
 
 import { X509Certificate } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -47,7 +47,7 @@ const named = (name: string): DeclaredSecret => {
   return found;
 };
 
-/** Gives a ring node a certificate for clients that was made so many days ago. */
+/** Replaces a node's client-facing certificate with one issued `days` ago. */
 async function age(name: string, days: number): Promise<void> {
   const authority = await store.read(named('ring-authority/clients'), authoritySchema);
   const identity = { address: '198.18.1.1', domainNames: ['ring-1.ring.test'] } as const;
@@ -61,7 +61,7 @@ async function renew({ all = false, dryRun = false } = {}): Promise<Record<strin
   return Object.fromEntries(found.map(({ secret, state }) => [secret.shortName, state]));
 }
 
-test('when one certificate ends within half a year, all are renewed by the authority that stands', async () => {
+test('renews all certificates from the current CA if one expires within 180 days', async () => {
   await age('ring-node/ring-2', 540);
   expect(await renew()).toEqual({ 'ring-1': 'kept', 'ring-2': 'kept' });
   await age('ring-node/ring-1', 560);
@@ -80,12 +80,12 @@ test('when one certificate ends within half a year, all are renewed by the autho
   expect(await renew()).toEqual({ 'ring-1': 'kept', 'ring-2': 'kept' });
 });
 
-test('a run for all certificates that was stopped goes on behind those that it made', async () => {
+test('an interrupted --all run skips the certificates that it already issued', async () => {
   await age('ring-node/ring-2', 1);
   expect(await renew({ all: true })).toEqual({ 'ring-1': 'kept', 'ring-2': 'renewed' });
 });
 
-/** A ring that knows a password for each role. */
+/** Returns a function that rotates passwords against a fake cluster with the given role passwords. */
 function ringOf(known: Map<string, string>) {
   const open: OpenRingSession = async (_contact, { username, password }) => {
     if (known.get(username) !== password) throw new LoginRefused(`refused ${username}`);
@@ -108,7 +108,7 @@ const each = (state: string) => Object.fromEntries(ROLES.map((role) => [role, st
 const knownNow = async () =>
   new Map(await Promise.all(ROLES.map(async (role) => [role, await passwordOf(role)] as const)));
 
-test('a role gets no further password until the ring knows its newest: its secret would lose the one that the ring has', async () => {
+test('skips a role until its newest password is applied, so that the active password is not lost', async () => {
   const known = await knownNow();
   const renewPasswordsOf = ringOf(known);
   expect(await renewPasswordsOf({ dryRun: true })).toEqual(each('would-renew'));
@@ -121,12 +121,12 @@ test('a role gets no further password until the ring knows its newest: its secre
   expect(before?.password).toBe(known.get('dbwriter'));
 });
 
-test('nothing is renewed while the ring takes no password of a role', async () => {
+test('rotates nothing if Cassandra rejects every password of a role', async () => {
   const known = await knownNow();
   const before = new Map(known);
   known.set('tokenserver', 'another');
   await expect(ringOf(known)()).rejects.toThrow(
-    'the ring takes no password that the secret of role tokenserver has: npx picl-idp cluster init prod',
+    'Cassandra rejects every password in the secret of role tokenserver: run npx picl-idp cluster init prod',
   );
   expect(await knownNow()).toEqual(before);
 });

@@ -1,4 +1,4 @@
-/** The certificates of the logs in use: who takes whom for what, over real TLS on this machine. */
+/** Tests the log-shipping certificates with real mutual TLS connections on localhost. */
 
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
@@ -33,7 +33,7 @@ beforeAll(async () => {
 });
 afterAll(() => new Promise((closed) => server.close(closed)));
 
-/** What the server says to a machine that asks for a name with its certificate. */
+/** Connects with a client certificate and returns the server's response. */
 async function answerTo(sender: LogCertificate, servername = ROUTERS): Promise<string> {
   const { port } = server.address() as AddressInfo;
   const socket = connect({ ...optionsOf(sender), host: '127.0.0.1', port, servername });
@@ -42,20 +42,20 @@ async function answerTo(sender: LogCertificate, servername = ROUTERS): Promise<s
   return text;
 }
 
-test('a machine and a router know each other by their names', async () =>
+test('an agent and a router authenticate each other by DNS name', async () =>
   expect(await answerTo(agent)).toBe(`DNS:${AGENTS}`));
 
-test('a router under another name is refused', () =>
+test('an agent rejects a router with the wrong DNS name', () =>
   expect(answerTo(agent, 'search.internal.example.org')).rejects.toMatchObject({
     code: 'ERR_TLS_CERT_ALTNAME_INVALID',
   }));
 
-test('a machine with a certificate of another authority is refused, although that has the same name', async () => {
+test('a router rejects a certificate from a different CA with the same name', async () => {
   const refused = once(server, 'tlsClientError');
-  // With TLS 1.3 a sender may hear of it only when it sends: it gets an error, or an end without an answer.
+  // With TLS 1.3, the client sees the rejection after the handshake, as an error or an empty response.
   expect(await answerTo({ ...stranger, authority: agent.authority }).catch(() => '')).toBe('');
   expect((await refused)[0]).toBeInstanceOf(Error);
 });
 
-test('a machine that trusts another authority refuses the router', () =>
+test('an agent that trusts a different CA rejects the router', () =>
   expect(answerTo({ ...agent, authority: stranger.authority })).rejects.toThrow(/certificate|signature/));

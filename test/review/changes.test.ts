@@ -1,4 +1,4 @@
-/** What a reviewer reads of the changes that people really make. */
+/** Tests the review's text for typical infrastructure changes. */
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -9,9 +9,9 @@ import { changedStacks, idOf, retellMachine } from '../topology/support/changed.
 import { type CHANGED, OAUTH_CLIENT } from './support/changes.ts';
 import { NO_SOURCES, ONE_FILE, partsOf, reviewText } from './support/review-text.ts';
 
-const NOTHING_LOST = 'Nothing is lost for good. Compared with `453fd66f0a1b`.';
-const ROLLED = 'The deploy replaces them a few at a time, never with fewer than before.';
-const LOOK = '# look at the dashboard picl-idp-prod: requests succeed, and no alarm fires';
+const NOTHING_LOST = 'Nothing is permanently lost. Compared with `453fd66f0a1b`.';
+const ROLLED = 'The deploy replaces them a few at a time without reducing capacity.';
+const LOOK = '# check the dashboard picl-idp-prod: requests succeed, and no alarm fires';
 const PROD = stacksOf(sharedStacks(), 'prod');
 const LOADTEST = stacksOf(sharedStacks(), 'loadtest');
 const OUTPUT_BYTES_MAX = 64_000_000;
@@ -28,55 +28,55 @@ const SYNTHESIZED = JSON.parse(
   ),
 ) as Readonly<Record<keyof typeof CHANGED, readonly AssembledStack[]>>;
 
-/** prod with one layer of a changed one. */
+/** Returns prod with one layer taken from `after`. */
 function prodWith(layer: string, after: readonly AssembledStack[]): readonly AssembledStack[] {
   return PROD.map((stack) =>
     stack.layer === layer ? (after.find(({ name }) => name === stack.name) ?? stack) : stack,
   );
 }
 
-test('larger webheads and smaller ring volumes: the page on reviews shows all of it', () => {
+test('matches the example in docs/review.md: larger webheads and smaller Cassandra volumes', () => {
   const [, example = ''] = /^````md\n([\s\S]*?)^````$/m.exec(readFileSync('docs/review.md', 'utf8')) ?? [];
-  // What all the rest of prod costs is another test's matter.
+  // The total cost of prod is tested elsewhere.
   const withoutSum = (text: string) => text.replace(/^(\| \*\*prod\*\*) \| [\d,]+ \$ \| [\d,]+ \$/m, '$1');
   expect(withoutSum(reviewText(PROD, SYNTHESIZED.largerWebheads))).toBe(withoutSum(example));
 });
 
-test('more machines in a cluster', () => {
+test('reports the capacity, quota and cost of a larger Auto Scaling group', () => {
   const parts = partsOf(reviewText(PROD, SYNTHESIZED.moreWebheads));
   expect(parts['verdict']).toEqual([NOTHING_LOST]);
-  expect(parts['Machines']).toEqual([
-    '- **webhead** (prod, both regions): at least 3 -> 6 machines, at most 9 -> 12 machines.',
+  expect(parts['Instances']).toEqual([
+    '- **webhead** (prod, both regions): at least 3 -> 6 instances, at most 9 -> 12 instances.',
   ]);
   expect(parts['May fail']).toEqual([
-    "- prod, both regions: Machines may need up to 70 vCPUs in a region, 64 before. EC2 starts none above the account's quota: `npx picl-idp doctor prod` compares.",
+    "- prod, both regions: Instances may need up to 70 vCPUs per region (previously 64). Check the account's EC2 quota with `npx picl-idp doctor prod`.",
   ]);
-  expect(parts['Cost a month']?.at(-1)).toBe('| webheads: 6 c7g.large -> 12 c7g.large | 336 $ | 672 $ | +336 $ |');
+  expect(parts['Monthly cost']?.at(-1)).toBe('| webheads: 6 c7g.large -> 12 c7g.large | 336 $ | 672 $ | +336 $ |');
   expect(parts['How to deploy it']).toEqual([
     '```sh',
     'npm run synth',
     "npx cdk diff 'prod-*'",
-    '# read it',
+    '# review the diff',
     "npx cdk deploy 'prod-*'",
     '```',
   ]);
 });
 
-describe('a zone', () => {
-  test('more: machines spread to it, and nothing is in the way', () => {
+describe('Availability Zones', () => {
+  test('adding one spreads instances to it and is not rejected', () => {
     const parts = partsOf(reviewText(LOADTEST, SYNTHESIZED.moreZones));
     expect(parts['verdict']).toEqual([NOTHING_LOST]);
-    expect(parts['Machines']).toEqual([
+    expect(parts['Instances']).toEqual([
       '- **dbwriter, generator, keysigner, mail-sink, tokenserver, webhead** (loadtest, us-east-1): also in us-east-1d.',
     ]);
-    expect(parts).not.toHaveProperty('Refused by AWS');
+    expect(parts).not.toHaveProperty('Rejected by AWS');
   });
 
-  test('less: whoever uses its subnets is deployed first', () => {
+  test('removing one first deploys the stacks that use its subnets', () => {
     const parts = partsOf(reviewText(SYNTHESIZED.moreZones, LOADTEST));
-    expect(parts['Refused by AWS']).toHaveLength(1);
-    expect(parts['Refused by AWS']?.[0]).toMatch(
-      /^- \*\*stack `network`\*\* \(loadtest, us-east-1\): no longer exports what stacks .*`services`.* import\. .* Deployed as below, it works\.$/,
+    expect(parts['Rejected by AWS']).toHaveLength(1);
+    expect(parts['Rejected by AWS']?.[0]).toMatch(
+      /^- \*\*stack `network`\*\* \(loadtest, us-east-1\): removes an export that stacks .*`services`.* import\. .* The steps below avoid this\.$/,
     );
     const deploys = parts['How to deploy it']?.filter((line) => line.startsWith('npx cdk deploy'));
     expect(deploys).toHaveLength(2);
@@ -85,23 +85,25 @@ describe('a zone', () => {
   });
 });
 
-test('another order of regions: what stands once would move, and AWS refuses it', () => {
+test('rejects reordered regions, which would move singleton resources', () => {
   const parts = partsOf(reviewText(PROD, SYNTHESIZED.otherOrder));
   expect(parts['verdict']?.[0]).toMatch(
-    /^\*\*This cannot be deployed to prod: AWS will refuse it\.\*\* \*\*Something is lost for good/,
+    /^\*\*This cannot be deployed to prod: AWS will reject it\.\*\* \*\*Stateful resources are permanently lost/,
   );
-  expect(parts['Refused by AWS']?.[0]).toMatch(
-    /^- \*\*SecretsManager Secret .* and \d+ more\*\* \(prod, us-west-2\): takes a name that `prod-us-east-1-secrets` has\. .* Leave us-east-1 the first region/,
+  expect(parts['Rejected by AWS']?.[0]).toMatch(
+    /^- \*\*SecretsManager Secret .* and \d+ more\*\* \(prod, us-west-2\): reuses a name from `prod-us-east-1-secrets`\. .* Keep us-east-1 as the first region/,
   );
-  expect(parts['How to deploy it']).toEqual(['Change what cannot be deployed first, and run `npm run review` again.']);
+  expect(parts['How to deploy it']).toEqual([
+    'Fix the changes that cannot be deployed, then run `npm run review` again.',
+  ]);
 });
 
-test('a new service image: clusters are replaced, region by region, and ring nodes are not', () => {
+test('a new service AMI replaces service instances region by region, but no Cassandra node', () => {
   const text = JSON.stringify(PROD).replace(/ami-0000000000000a([ef])01/g, 'ami-0aaaaaaaaaaaaaa$101');
   const parts = partsOf(reviewText(PROD, JSON.parse(text)));
-  expect(parts['Machines']).toEqual([
-    '- **log-router-1, log-router-2** (prod, both regions): another image. The deploy ends each one before the next one starts.',
-    `- **dbwriter, keysigner, tokenserver, webhead** (prod, both regions): another image. ${ROLLED}`,
+  expect(parts['Instances']).toEqual([
+    '- **log-router-1, log-router-2** (prod, both regions): new AMI. The deploy terminates each instance before it launches the replacement.',
+    `- **dbwriter, keysigner, tokenserver, webhead** (prod, both regions): new AMI. ${ROLLED}`,
   ]);
   expect(parts['How to deploy it']?.slice(4, -1)).toEqual([
     'npx cdk deploy prod-us-east-1-logs prod-us-east-1-services',
@@ -111,13 +113,13 @@ test('a new service image: clusters are replaced, region by region, and ring nod
   ]);
 });
 
-test('a larger ring node with a larger volume: the volume grows, and the node waits for an operator', () => {
+test('resizing a Cassandra node grows its volume in place and requires ring roll', () => {
   const parts = partsOf(reviewText(PROD, prodWith('data', SYNTHESIZED.oneInEachLayer)));
   expect(parts['May fail']).toEqual([
-    '- prod, both regions: The volumes of ring-1 … ring-6 change in place: EC2 refuses when one of them was changed within the last six hours.',
+    '- prod, both regions: The volumes of ring-1 … ring-6 are modified in place. EC2 rejects this if a volume was modified within the last six hours.',
   ]);
-  expect(parts['Machines']).toEqual([
-    '- **ring-1 … ring-6** (prod, both regions): m7g.xlarge -> r7g.xlarge. A deploy never restarts a Cassandra node: they go on as they are until an operator runs the `picl-idp ring` command below.',
+  expect(parts['Instances']).toEqual([
+    '- **ring-1 … ring-6** (prod, both regions): m7g.xlarge -> r7g.xlarge. A deploy never restarts a Cassandra node: the change takes effect when an operator runs the `picl-idp ring` command below.',
   ]);
   expect(parts['Also changed']).toEqual(['- EC2 Volume ring-1 … ring-6 (prod, both regions): Size 200 -> 400']);
   expect(parts['How to deploy it']?.slice(-3, -1)).toEqual([
@@ -126,46 +128,46 @@ test('a larger ring node with a larger volume: the volume grows, and the node wa
   ]);
 });
 
-test('a setting', () => {
+test('reports a changed setting by name', () => {
   const after = changedStacks(PROD, 'prod-us-east-1-services', (template) =>
     retellMachine(template, 'prod keysigner', { from: 'KEYSIGNER_PORT=8443', to: 'KEYSIGNER_PORT=8444' }),
   );
   const parts = partsOf(reviewText(PROD, after));
-  expect(parts['Settings of machines']).toEqual(['- keysigner: KEYSIGNER_PORT 8443 -> 8444 (prod, us-east-1)']);
-  expect(Object.keys(parts)).toEqual(['verdict', 'Machines', 'Settings of machines', 'How to deploy it']);
+  expect(parts['Instance settings']).toEqual(['- keysigner: KEYSIGNER_PORT 8443 -> 8444 (prod, us-east-1)']);
+  expect(Object.keys(parts)).toEqual(['verdict', 'Instances', 'Instance settings', 'How to deploy it']);
 });
 
-test('an OAuth client', () => {
+test('reports a new OAuth client', () => {
   const parts = partsOf(reviewText(PROD, prodWith('services', SYNTHESIZED.oneInEachLayer)));
-  expect(parts['Settings of machines']).toEqual([
+  expect(parts['Instance settings']).toEqual([
     `- webhead: WEBHEAD_OAUTH_CLIENTS is new: \`${JSON.stringify([OAUTH_CLIENT])}\` (prod, both regions)`,
   ]);
 });
 
-test('another mailbox for alarms', () => {
+test('a new alarm email address must confirm its subscription', () => {
   const parts = partsOf(reviewText(PROD, prodWith('monitoring', SYNTHESIZED.oneInEachLayer)));
   expect(parts['verdict']).toEqual([NOTHING_LOST]);
-  expect(parts).not.toHaveProperty('Refused by AWS');
+  expect(parts).not.toHaveProperty('Rejected by AWS');
   expect(parts['Lost or replaced']).toEqual([
     '- 3 SNS Subscription, 1 Budgets Budget (prod, all regions): replaced. Nothing is lost.',
   ]);
   expect(parts['How to deploy it']?.at(-2)).toBe(
-    '# oncall@example.org gets a mail of AWS for each region, and no alarm before its link is followed',
+    '# oncall@example.org gets a confirmation email from AWS for each region, and receives no alarms until it is confirmed',
   );
 });
 
-test('another name for clients: alarms on its certificates are in the way', () => {
+test('a new public DNS name requires recreating the monitoring stacks, which import its certificates', () => {
   const parts = partsOf(reviewText(PROD, SYNTHESIZED.otherName));
   expect(parts['verdict']?.[0]).toMatch(
-    /^\*\*AWS will refuse this change, unless it is deployed as below\.\*\* \*\*Something is lost/,
+    /^\*\*AWS will reject this change unless you follow the steps below\.\*\* \*\*Stateful resources are permanently lost/,
   );
   expect(parts['Lost or replaced']?.[0]).toBe(
-    '- **Route53 RecordSet accounts.idp.example.org, us-east-1.accounts.idp.example.org, us-west-2.accounts.idp.example.org** (prod, both regions): replaced, because of Name. Lost: clients that use this name.',
+    '- **Route53 RecordSet accounts.idp.example.org, us-east-1.accounts.idp.example.org, us-west-2.accounts.idp.example.org** (prod, both regions): replaced, because of Name. Lost: access for clients that use this DNS name.',
   );
-  expect(parts['Refused by AWS']).toEqual([
-    '- **stack `services`** (prod, both regions): replaces what stack `monitoring` imports. CloudFormation changes no export that a deployed stack imports. Deployed as below, it works.',
+  expect(parts['Rejected by AWS']).toEqual([
+    '- **stack `services`** (prod, both regions): replaces an export that stack `monitoring` imports. CloudFormation cannot update an export while a deployed stack imports it. The steps below avoid this.',
   ]);
-  expect(parts['Settings of machines']).toContain(
+  expect(parts['Instance settings']).toContain(
     '- keysigner: KEYSIGNER_ISSUER https://accounts.idp.example.org -> https://login.idp.example.org (prod, both regions)',
   );
   expectInOrder(parts['How to deploy it'], [
@@ -174,19 +176,19 @@ test('another name for clients: alarms on its certificates are in the way', () =
   ]);
 });
 
-test('a load test without its generators: their stack goes after those that use it, and before their subnets', () => {
+test('deletes a removed generators stack after deploying its importers and before removing its subnets', () => {
   const parts = partsOf(reviewText(LOADTEST, SYNTHESIZED.noGenerators));
-  expect(parts['Refused by AWS']?.[0]).toMatch(
-    /^- \*\*stack `network`\*\* \(loadtest, us-east-1\): no longer exports what/,
+  expect(parts['Rejected by AWS']?.[0]).toMatch(
+    /^- \*\*stack `network`\*\* \(loadtest, us-east-1\): removes an export that/,
   );
-  expect(parts['Machines']).toContain('- **generator, mail-sink** (loadtest, us-east-1): no longer there.');
-  expect(parts['Settings of machines']).toContain(
+  expect(parts['Instances']).toContain('- **generator, mail-sink** (loadtest, us-east-1): removed.');
+  expect(parts['Instance settings']).toContain(
     '- dbwriter: DBWRITER_MAIL_TRANSPORT smtp -> ses (loadtest, both regions)',
   );
-  expect(parts['Who may connect to whom']).toContain(
+  expect(parts['Network access']).toContain(
     '- generator machines -> mail balancer, port 8025: generators read the mails of their users (loadtest: us-east-1)',
   );
-  expect(parts['Who may do what']).toContain('- generators is gone (loadtest, us-east-1)');
+  expect(parts['IAM permissions']).toContain('- generators is gone (loadtest, us-east-1)');
   expectInOrder(parts['How to deploy it'], [
     /^npx cdk deploy .*-services/,
     /delete-stack .* loadtest-us-east-1-generators$/,
@@ -194,10 +196,10 @@ test('a load test without its generators: their stack goes after those that use 
   ]);
 });
 
-test('images from built to recorded: machines leave the baked ones before their stack goes', () => {
+test('switching to recorded images replaces the instances before deleting the images stack', () => {
   const parts = partsOf(reviewText(LOADTEST, SYNTHESIZED.recordedImages));
-  expect(parts['Machines']?.join('\n')).toMatch(
-    /webhead\*\* \(loadtest, both regions\): another image.* The deploy replaces/,
+  expect(parts['Instances']?.join('\n')).toMatch(
+    /webhead\*\* \(loadtest, both regions\): new AMI.* The deploy replaces/,
   );
   expectInOrder(parts['How to deploy it'], [
     /^npx cdk deploy .*-services/,
@@ -212,7 +214,7 @@ function expectInOrder(lines: readonly string[] = [], patterns: readonly RegExp[
   expect(places).toEqual(places.toSorted((left, right) => left - right));
 }
 
-test('a retained resource that no stack has any more stays, and is not lost', () => {
+test('reports a removed resource with a Retain policy as left behind, not lost', () => {
   const text = reviewText(
     PROD,
     changedStacks(PROD, 'prod-us-east-1-secrets', (template) => {
@@ -221,32 +223,32 @@ test('a retained resource that no stack has any more stays, and is not lost', ()
   );
   expect(partsOf(text)['verdict']).toEqual([NOTHING_LOST]);
   expect(partsOf(text)['Lost or replaced']).toEqual([
-    '- **SecretsManager Secret picl-idp/prod/idp-key-set** (prod, us-east-1): left behind. It stays in the account with what it holds, costs money until somebody deletes it, and may hold its name against a later deploy.',
+    '- **SecretsManager Secret picl-idp/prod/idp-key-set** (prod, us-east-1): left behind. It stays in the account with its data, is billed until you delete it, and its name may conflict with a later deploy.',
   ]);
 });
 
-test('no change', () => {
+test('reports that nothing changed', () => {
   expect(reviewText(PROD, PROD)).toBe(
     '# What this change does\n\nNo template changes. Compared with `453fd66f0a1b`.\n',
   );
 });
 
-describe('a default', () => {
+describe("a setting's default", () => {
   const changed = (before: string | undefined, after: string) => {
     const all = sharedStacks();
     const release = (level: string | undefined) => () =>
       level === undefined ? {} : { settings: { webhead: { WEBHEAD_LOG_LEVEL: { default: level } } } };
     const releases = { before: release(before), after: release(after) };
-    return partsOf(reviewText(all, all, { ...NO_SOURCES, programs: ONE_FILE, releases }))['Settings of machines'];
+    return partsOf(reviewText(all, all, { ...NO_SOURCES, programs: ONE_FILE, releases }))['Instance settings'];
   };
 
-  test('that changes is a setting that changes, though no template says it', () => {
+  test('is reported when it changes, even though no template does', () => {
     expect(changed('info', 'debug')).toEqual([
       '- webhead: WEBHEAD_LOG_LEVEL info -> debug (loadtest and prod, both regions)',
     ]);
   });
 
-  test('that is the same, or that no older commit tells of, is none', () => {
+  test('is not reported if it is unchanged or unknown in the base commit', () => {
     expect(changed('info', 'info')).toBeUndefined();
     expect(changed(undefined, 'info')).toBeUndefined();
   });

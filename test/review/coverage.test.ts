@@ -25,7 +25,7 @@ function* leavesOf(value: unknown, path: Path = []): Generator<Path> {
   else for (const [key, inner] of Object.entries(value)) yield* leavesOf(inner, [...path, key]);
 }
 
-/** A copy with another value at the path. @param ids of resources: a reference to one becomes a reference to another. */
+/** Returns a copy with the value at the path changed. @param ids logical ids, used to redirect references. */
 function mutated(value: unknown, [key, ...rest]: Path, ids: readonly string[]): unknown {
   if (key !== undefined) {
     const copy: object = Array.isArray(value) ? [...value] : { ...Object(value) };
@@ -36,7 +36,7 @@ function mutated(value: unknown, [key, ...rest]: Path, ids: readonly string[]): 
   return ids.includes(String(value)) ? ids.find((id) => id !== value) : `${value}1`;
 }
 
-/** One leaf of each kind: a resource type or template section, and the path within it. Another resource type is a replacement. */
+/** Picks one leaf per resource type (or template section) and path. Skips `Type`, whose change is a replacement. */
 function leafKinds(stacks: readonly AssembledStack[]): ReadonlyMap<string, { stack: AssembledStack; path: Path }> {
   return new Map(
     stacks.flatMap((stack) =>
@@ -50,7 +50,7 @@ function leafKinds(stacks: readonly AssembledStack[]): ReadonlyMap<string, { sta
   );
 }
 
-/** How many lines the sections have that report changes in place. */
+/** Counts the review lines that report in-place changes. */
 function linesAbout(before: readonly AssembledStack[], stack: AssembledStack, hasModel: boolean): number {
   const after = before.map((one) => (one.name === stack.name ? stack : one));
   const comparison = { before, after } as unknown as Comparison;
@@ -62,7 +62,7 @@ function linesAbout(before: readonly AssembledStack[], stack: AssembledStack, ha
   );
 }
 
-describe('a change of any kind of leaf of a template is reported', () => {
+describe('a change to any template leaf is reported', () => {
   const unreported = (stacks: readonly AssembledStack[], hasModel: boolean) =>
     [...leafKinds(stacks)].flatMap(([kind, { stack, path }]) => {
       const changed = {
@@ -72,12 +72,12 @@ describe('a change of any kind of leaf of a template is reported', () => {
       return linesAbout(hasModel ? stacks : [stack], changed, hasModel) > 0 ? [] : [kind];
     });
 
-  test('where the sections on instances and permissions take their share', () => {
+  test('with the instance and permission sections enabled', () => {
     expect(leafKinds(DEV).size).toBeGreaterThan(200);
     expect(unreported(DEV, true)).toEqual([]);
   });
 
-  test('in all stacks, where the topology cannot be read', () => {
+  test('in every stack when the topology model is unavailable', () => {
     expect(unreported(ALL, false)).toEqual([]);
   });
 });
@@ -99,7 +99,7 @@ describe('changes that no section explains', () => {
       );
     });
     const parts = partsOf(reviewText(DEV, after));
-    expect(parts['Who may do what']).toContain('+ box may s3:GetObject on * (dev)');
+    expect(parts['IAM permissions']).toContain('+ box may s3:GetObject on * (dev)');
     expect(parts['Also changed']?.join()).toContain('Policies changes');
   });
 
@@ -117,7 +117,7 @@ test('a permissions boundary that all roles lose is one line', () => {
   const without = JSON.stringify(PROD, (key, value) => (key === 'PermissionsBoundary' ? undefined : value));
   const before = JSON.parse(without.replaceAll('"AssumeRolePolicyDocument"', boundary));
   const parts = partsOf(reviewText(before, JSON.parse(without)));
-  expect(parts['Who may do what']?.[1]).toMatch(
+  expect(parts['IAM permissions']?.[1]).toMatch(
     /^- .* is limited by the permissions boundary arn:aws:iam::aws:policy\/limit \(prod/,
   );
   expect(parts).not.toHaveProperty('Also changed');
@@ -139,7 +139,7 @@ describe('what a deploy applies outside the templates', () => {
       return partsOf(reviewText(readBack(DEV, after, isRecorded), after));
     };
 
-    test('nothing is invented', () => {
+    test('unchanged stacks produce no findings', () => {
       expect(reviewText(readBack(ALL, ALL, isRecorded), ALL)).toContain('No template changes. Compared');
     });
 
@@ -157,8 +157,10 @@ describe('what a deploy applies outside the templates', () => {
 
     test('another account leaves the data behind', () => {
       const parts = review({ account: '987654321098' });
-      expect(parts['verdict']?.[0]).toMatch(/^\*\*This must not be deployed to dev.* \*\*Something is lost/);
-      expect(parts['Breaks something']?.[0]).toContain(`moves from account ${DEV[0]?.account} to 987654321098`);
+      expect(parts['verdict']?.[0]).toMatch(
+        /^\*\*This must not be deployed to dev.* \*\*Stateful resources are permanently lost/,
+      );
+      expect(parts['Breaking changes']?.[0]).toContain(`moves from account ${DEV[0]?.account} to 987654321098`);
     });
   });
 });

@@ -1,4 +1,6 @@
-/** The review names every operator command that a change needs, and the guard refuses what no command can do. */
+/**
+ * Tests that the review lists every required operator command, and that the guard rejects changes no command can apply.
+ */
 
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, stacksOf } from '../../operator/assembly.ts';
@@ -41,12 +43,12 @@ describe('Cassandra nodes', () => {
   const larger = () => replaced(PROD, '"InstanceType":"m7g.xlarge"', '"InstanceType":"r7g.xlarge"');
   const inOneRack = () => replaced(PROD, /RING_NODE_RACK=use1-az\d/g, 'RING_NODE_RACK=use1-az1');
 
-  test('that are new join by ring add, before the others are rolled', () => {
+  test('are added with ring add before the existing nodes are rolled', () => {
     expect(operatorCommands(withoutNodes(PROD, 3), PROD)).toEqual(['ring add prod']);
     expect(operatorCommands(withoutNodes(PROD, 3), larger())).toEqual(['ring add prod', 'ring roll prod']);
   });
 
-  test('that are new join before a migration, which needs all nodes', () => {
+  test('are added before a migration, which needs all nodes', () => {
     const releases = {
       before: () => ({ migrations: ['0001-a'] }),
       after: () => ({ migrations: ['0001-a', '0002-b'] }),
@@ -67,7 +69,7 @@ describe('Cassandra nodes', () => {
     expect(to('5.1.0')).toEqual(['ring upgrade loadtest']);
   });
 
-  test('leave from the base commit, before the deploy', () => {
+  test('are removed using the base commit, before the deploy', () => {
     expect(commands(inOneRack(), withoutNodes(inOneRack(), 3)).slice(0, 4)).toEqual([
       'git switch --detach 453fd66f0a1b',
       'npx picl-idp ring remove prod --node ring-3',
@@ -76,8 +78,8 @@ describe('Cassandra nodes', () => {
     ]);
   });
 
-  test('get no ring remove where it would refuse', () => {
-    expect(reviewText(PROD, withoutNodes(PROD, 3))).toContain('refuses the only node of a rack');
+  test('get no ring remove step if that command would fail', () => {
+    expect(reviewText(PROD, withoutNodes(PROD, 3))).toContain('cannot remove the only node of a rack');
     expect(operatorCommands(PROD, withoutNodes(PROD, 3))).toEqual([]);
     expect(reviewText(inOneRack(), withoutNodes(inOneRack(), 2, 3))).toContain('Remove one node per change');
   });
@@ -87,16 +89,16 @@ describe('Cassandra nodes', () => {
     ['RING_NODE_CLUSTER', 'cluster name', 'another'],
     ['RING_NODE_DATA_CENTRE', 'data center', 'eu-west-1'],
     ['RING_NODE_RACK', 'rack', 'use1-az6'],
-  ])('keep %s for life', (setting, label, value) => {
+  ])('cannot change %s', (setting, label, value) => {
     const after = replaced(PROD, new RegExp(`${setting}=[\\w-]+`, 'g'), `${setting}=${value}`);
     const { refusals } = compareStacks({ before: PROD, after });
     expect(refusals).toHaveLength(7);
     expect(refusals[0]?.what).toMatch(new RegExp(`^changes the ${label} of its Cassandra node from \\S+ to ${value}$`));
-    expect(partsOf(reviewText(PROD, after))).toHaveProperty('Breaks something');
+    expect(partsOf(reviewText(PROD, after))).toHaveProperty('Breaking changes');
     expect(operatorCommands(PROD, after)).toEqual([]);
   });
 
-  test('get more replicas by ring add, and never fewer', () => {
+  test('can gain replicas through ring add but cannot lose them', () => {
     const fewer = replaced(PROD, 'RING_NODE_REPLICATION_FACTOR=3', 'RING_NODE_REPLICATION_FACTOR=2');
     expect(operatorCommands(fewer, PROD)).toEqual(['ring add prod', 'ring roll prod']);
     expect(compareStacks({ before: PROD, after: fewer }).refusals[0]?.what).toBe(
@@ -147,17 +149,17 @@ describe('images that are not baked', () => {
     );
   });
 
-  test('run no release', () => {
+  test('are not reported as running a release', () => {
     const lags = new Map([['prod', { release: '773a41798a71', commit: undefined, commitsAhead: 3 }]]);
     expect(
-      partsOf(reviewText(unbaked(), unbaked(), { ...NO_SOURCES, programs: ONE_FILE, lags }))['Machines']?.[1],
+      partsOf(reviewText(unbaked(), unbaked(), { ...NO_SOURCES, programs: ONE_FILE, lags }))['Instances']?.[1],
     ).toBe('  - prod: images are not baked yet; the bake will include this change.');
   });
 
   test.each([NOT_BAKED_IMAGE_ID, 'ami-00000000000000e01'])(
     'the first bake after %s leads to the first deploy',
     (id) => {
-      expect(partsOf(reviewText(unbaked(id), PROD))['Machines']?.[0]).toMatch(/: the first baked image\.$/);
+      expect(partsOf(reviewText(unbaked(id), PROD))['Instances']?.[0]).toMatch(/: the first baked image\.$/);
       expect(operatorCommands(unbaked(id), PROD)).toEqual([
         'doctor prod --fix',
         'keys init prod',
@@ -182,13 +184,13 @@ describe('an environment in a new account', () => {
   test('that was never deployed loses nothing, and gets the steps of a first deploy', () => {
     const accepted = { resources: [], neverDeployed: ['dev'] };
     const { verdict } = partsOf(reviewText(DEV, moved, NO_SOURCES, accepted));
-    expect(verdict?.join(' ')).toMatch(/^Nothing is lost for good\..* \*\*Described as new: dev\.\*\*/);
+    expect(verdict?.join(' ')).toMatch(/^Nothing is permanently lost\..* \*\*Described as new: dev\.\*\*/);
     expect(commands(DEV, moved, NO_SOURCES, accepted)).toEqual(FIRST_DEPLOY);
   });
 
   test('whose move is accepted gets the same steps, and the review still reports the loss', () => {
     const accepted = { resources: ['dev-us-east-1-box'], neverDeployed: [] };
-    expect(reviewText(DEV, moved, NO_SOURCES, accepted)).toContain('**Something is lost for good.**');
+    expect(reviewText(DEV, moved, NO_SOURCES, accepted)).toContain('**Stateful resources are permanently lost.**');
     expect(commands(DEV, moved, NO_SOURCES, accepted)).toEqual(FIRST_DEPLOY);
   });
 
@@ -209,7 +211,7 @@ test('a new region gets the deploy policy and a bootstrap before its witness joi
   expect(steps.at(-1)).toBe('npx picl-idp ring add prod');
 });
 
-test('another image recipe in one environment bakes no other environment', () => {
+test('a changed image recipe triggers a bake only in its own environment', () => {
   const after = ALL.map((stack) =>
     stack.environment === 'dev' ? (replaced([stack], /"Data":"/g, '"Data":" ')[0] ?? stack) : stack,
   );
@@ -218,7 +220,9 @@ test('another image recipe in one environment bakes no other environment', () =>
   expect(text).not.toMatch(/loadtest|prod|dashboard/);
 });
 
-test('only a mailbox is asked to confirm its subscription', () => {
+test('only email subscriptions need a confirmation step', () => {
   const after = replaced(PROD, /"Protocol":"email"/g, '"Protocol":"sqs"');
-  expect(reviewText(PROD, replaced(after, /"Endpoint":"/g, '"Endpoint":"x'))).not.toContain('gets a mail');
+  expect(reviewText(PROD, replaced(after, /"Endpoint":"/g, '"Endpoint":"x'))).not.toContain(
+    'gets a confirmation email',
+  );
 });

@@ -1,4 +1,4 @@
-/** What a review learns of programs and releases from two commits. */
+/** Tests how the review detects code and release changes between two commits. */
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -47,14 +47,14 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(root, { recursive: true }));
 
-describe('programs change', () => {
-  test('by a file or a package that is in a release, committed or not', () => {
+describe('application code changes', () => {
+  test('include bundled files and packages, even if uncommitted', () => {
     write('app/main.ts', 'second');
     pin('5.6.2', '30.0.0');
     expect(changes()).toEqual({ files: 1, packages: ['fastify 5.6.1 -> 5.6.2'] });
   });
 
-  test('by nothing else: how images are baked, and what only developers use', () => {
+  test('exclude image build code and development dependencies', () => {
     write('app/main.ts', 'first');
     write('lib/image/image-build.ts', 'second');
     pin('5.6.1', '31.0.0');
@@ -62,8 +62,8 @@ describe('programs change', () => {
   });
 });
 
-describe('the steps of the schema that a release needs', () => {
-  test('are on record, or else those of its commit', () => {
+describe("a release's migrations", () => {
+  test('come from its record, or otherwise from its commit', () => {
     write('regions/recorded-images.json', { service: [{ amis: { 'us-east-1': AMI }, release: RELEASE }], ring: [] });
     write(`regions/releases/${RELEASE}.json`, { commit: first, units: [], settings: {} });
     write('app/storage/cassandra/migrations/0002-notes.ts', '');
@@ -74,7 +74,7 @@ describe('the steps of the schema that a release needs', () => {
     expect(releasesAt(commit(), root)(AMI).migrations).toEqual(['0001-other']);
   });
 
-  test('may be missing in a record, as they are in older ones', () => {
+  test('are optional, because older records lack them', () => {
     const { migrations: _, ...older } = readsOf('a014994');
     expect(recordedReleasesSchema.safeParse({ [RELEASE]: older }).success).toBe(true);
   });

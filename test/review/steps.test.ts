@@ -1,4 +1,4 @@
-/** How a reviewer is told to deploy a change, and which changes must not be deployed. */
+/** Tests the review's deploy steps and its warnings about unsafe changes. */
 
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, stacksOf } from '../../operator/assembly.ts';
@@ -17,32 +17,34 @@ const LOADTEST = stacksOf(ALL, 'loadtest');
 const MIGRATE = (environment: string) => `npx picl-idp cluster migrate ${environment}`;
 const ROLL = 'npx picl-idp ring roll loadtest';
 const BAKES =
-  '# it bakes images for half an hour first; then look at the dashboard picl-idp-loadtest: requests succeed, and no alarm fires';
+  '# the deploy first bakes images for about 30 minutes; then check the dashboard picl-idp-loadtest: requests succeed, and no alarm fires';
 
-/** The stacks of an older commit, of which only templates are left. */
+/** Reconstructs stacks from their templates alone, as for an older base commit. */
 const asSnapshots = (stacks: readonly AssembledStack[], after: readonly AssembledStack[]) =>
   stacksBefore(new Map(stacks.map(({ name, template }) => [name, template])), after);
 
 const commandsIn = (parts: ReturnType<typeof partsOf>) =>
   (parts['How to deploy it'] ?? []).filter((line) => !/^(#|```)/.test(line));
 
-/** Services of both times need other steps of the ring's schema. */
+/** Returns release lookups with the given migrations before and after. */
 function releasesWith(before: readonly string[] | undefined, after: readonly string[]) {
   const old = before === undefined ? {} : { migrations: before };
   return { before: () => old, after: () => ({ migrations: after }) };
 }
 
-describe('programs', () => {
-  test('alone: built images are baked with the deploy, recorded ones by hand', () => {
+describe('application code changes', () => {
+  test('the deploy bakes built images, while recorded images need a manual bake', () => {
     const lags = new Map([['prod', { release: '773a41798a71', commit: BASE, commitsAhead: 3 }]]);
     const recorded = new Map([['prod', { isCurrent: false, nodesBehind: [] }]]);
     const programs = { files: 2, packages: ['fastify 5.6.1 -> 5.6.2'] };
     const parts = partsOf(reviewText(ALL, ALL, { ...NO_SOURCES, programs, lags, recorded }));
-    expect(parts['verdict']).toEqual(['Programs of machines change, and no template. Compared with `453fd66f0a1b`.']);
-    expect(parts['Machines']).toEqual([
-      "- 2 files and 1 package of machines' programs changed: fastify 5.6.1 -> 5.6.2.",
-      '  - dev and loadtest: the deploy bakes new images, and replaces machines by new ones.',
-      '  - prod runs 773a41798a71, and these sources are 3 commits ahead: it gets them with the next bake.',
+    expect(parts['verdict']).toEqual([
+      'The application code changes, but no template does. Compared with `453fd66f0a1b`.',
+    ]);
+    expect(parts['Instances']).toEqual([
+      '- 2 files and 1 package of the application changed: fastify 5.6.1 -> 5.6.2.',
+      '  - dev and loadtest: the deploy bakes new images and replaces the instances.',
+      '  - prod runs 773a41798a71, and these sources are 3 commits ahead: the next bake includes the changes.',
     ]);
     expect(parts['How to deploy it']).toContain("npx cdk deploy 'loadtest-*'");
     expect(parts['How to deploy it']?.join('\n')).toContain(
@@ -50,14 +52,14 @@ describe('programs', () => {
     );
   });
 
-  test('with a new step of the schema: the ring has it before the services that need it', () => {
+  test('a new migration runs before the services are deployed', () => {
     const releases = releasesWith(['0001-accounts'], ['0001-accounts', '0002-notes']);
     const parts = partsOf(reviewText(LOADTEST, LOADTEST, { ...NO_SOURCES, programs: ONE_FILE, releases }));
     expect(commandsIn(parts)).toEqual(['npm run synth', MIGRATE('loadtest'), "npx cdk deploy 'loadtest-*'", ROLL]);
     expect(parts['How to deploy it']).toContain('# the new services refuse a schema without 0002-notes');
   });
 
-  test('with a template: every stack is deployed, since each has the new images', () => {
+  test('all stacks are deployed for the new images, even if only one template changes', () => {
     const after = changedStacks(LOADTEST, 'loadtest-us-east-1-generators', (template) =>
       retellMachine(template, 'loadtest mail-sink', { from: 'MAIL_SINK_SMTP_PORT=2525', to: 'MAIL_SINK_SMTP_PORT=25' }),
     );
@@ -67,23 +69,23 @@ describe('programs', () => {
     expect(parts['How to deploy it']).toContain(BAKES);
   });
 
-  test('that stay as they are, in images that are made by other steps', () => {
+  test('changed image build steps trigger a bake without a code change', () => {
     const after = changedStacks(LOADTEST, 'loadtest-us-east-1-images', (template) => {
       const step = resourceIn(template, 'AWS::ImageBuilder::Component', 'ServiceRecipeComponentcleanup');
       step.Properties['Data'] = `${step.Properties['Data']} `;
     });
     const parts = partsOf(reviewText(LOADTEST, after));
-    expect(parts['Machines']?.[0]).toBe('- The steps that make images changed.');
+    expect(parts['Instances']?.[0]).toBe('- The image build steps changed.');
     expect(commandsIn(parts).slice(-2)).toEqual(["npx cdk deploy 'loadtest-*'", ROLL]);
   });
 });
 
-describe('a bake, which changes the recorded images alone', () => {
+describe('a bake that changes only the recorded images', () => {
   const baked = JSON.parse(JSON.stringify(PROD).replace(/ami-0000000000000a([ef])01/g, 'ami-0aaaaaaaaaaaaaa$101'));
   const commands = (before: readonly string[] | undefined, after: readonly string[]) =>
     commandsIn(partsOf(reviewText(PROD, baked, { ...NO_SOURCES, releases: releasesWith(before, after) })));
 
-  test('of a release that needs a new step of the schema: the ring has it first', () => {
+  test('runs a new migration before the deploy', () => {
     const steps = commands(['0001-accounts'], ['0001-accounts', '0002-notes']);
     expect(steps.indexOf(MIGRATE('prod'))).toBe(2);
     expect(steps[3]).toMatch(/^npx cdk deploy prod-us-east-1-/);
@@ -104,20 +106,20 @@ describe('a bake, which changes the recorded images alone', () => {
     expect(text).not.toContain('npm run release -- bake');
   });
 
-  test('of a release that needs no other: nothing to migrate', () =>
+  test('skips cluster migrate if there is no new migration', () =>
     expect(commands(['0001-accounts'], ['0001-accounts'])).not.toContain(MIGRATE('prod')));
 
-  test('after a release whose steps are not on record: better once too often', () =>
+  test("includes cluster migrate if the previous release's migrations are unknown", () =>
     expect(commands(undefined, ['0001-accounts'])).toContain(MIGRATE('prod')));
 });
 
-describe('an environment that is taken away', () => {
+describe('a removed environment', () => {
   const review = (gone: string) => {
     const after = ALL.filter(({ environment }) => environment !== gone);
     return partsOf(reviewText(asSnapshots(ALL, after), after));
   };
 
-  test('is deleted by the commit that still has it', () => {
+  test('is destroyed from the base commit', () => {
     const parts = review('loadtest');
     expect(commandsIn(parts)).toEqual([
       'git switch --detach 453fd66f0a1b',
@@ -126,13 +128,13 @@ describe('an environment that is taken away', () => {
       'git switch -',
     ]);
     expect(parts['How to deploy it']?.at(-2)).toBe(
-      '# no deploy deletes what the app no longer has: until then loadtest runs and costs money',
+      '# cdk deploy does not delete stacks that were removed from the app: until then loadtest runs and costs money',
     );
-    expect(parts['Machines']?.join('\n')).toMatch(/dbwriter.*\(loadtest, both regions\): no longer there/);
-    expect(parts['verdict']?.join('\n')).not.toContain('not compared');
+    expect(parts['Instances']?.join('\n')).toMatch(/dbwriter.*\(loadtest, both regions\): removed/);
+    expect(parts['verdict']?.join('\n')).not.toContain('Could not compare');
   });
 
-  test('and keeps its data: stack by stack, each after those that import of it', () => {
+  test('that retains data is deleted stack by stack, importers first', () => {
     const deletions = commandsIn(review('prod')).filter((line) => line.includes(' delete-stack '));
     const place = (layer: string) => deletions.findIndex((line) => line.endsWith(` prod-us-east-1-${layer}`));
     expect(deletions).toHaveLength(PROD.length);
@@ -148,9 +150,9 @@ test('a witness that is removed leaves the cluster first', () => {
       PROD.filter(({ region }) => region !== 'us-east-2'),
     ),
   );
-  expect(parts['verdict']?.[0]).toMatch(/^\*\*This change breaks something, unless it is deployed as below\.\*\*/);
-  expect(parts['Breaks something']).toEqual([
-    '- **EC2 Volume ring-7** (prod, us-east-2): loses its Cassandra node. Unless the node leaves the cluster before the deploy, the others count it as down and keep replicas on it. Deployed as below, it works.',
+  expect(parts['verdict']?.[0]).toMatch(/^\*\*This is a breaking change unless you follow the steps below\.\*\*/);
+  expect(parts['Breaking changes']).toEqual([
+    '- **EC2 Volume ring-7** (prod, us-east-2): loses its Cassandra node. Unless the node leaves the cluster before the deploy, the others count it as down and keep replicas on it. The steps below avoid this.',
   ]);
   expect(commandsIn(parts).slice(0, 3)).toEqual([
     'git switch --detach 453fd66f0a1b',
@@ -159,7 +161,7 @@ test('a witness that is removed leaves the cluster first', () => {
   ]);
 });
 
-test('keys of certificates that move to KMS invalidate every certificate', () => {
+test('warns that moving the signing key to KMS invalidates every certificate', () => {
   const withBackend = (backend: string) =>
     changedStacks(PROD, 'prod-us-east-1-services', (template) =>
       retellMachine(template, 'KeysignerTemplate', {
@@ -167,7 +169,7 @@ test('keys of certificates that move to KMS invalidate every certificate', () =>
         to: `KEYSIGNER_BACKEND=${backend}\nKEYSIGNER_DOMAIN`,
       }),
     );
-  expect(partsOf(reviewText(withBackend('memory'), withBackend('kms')))['Settings of machines']).toEqual([
+  expect(partsOf(reviewText(withBackend('memory'), withBackend('kms')))['Instance settings']).toEqual([
     '- keysigner: KEYSIGNER_BACKEND memory -> kms (prod, us-east-1): **this invalidates every certificate, since the new key was never published**',
   ]);
 });

@@ -1,4 +1,4 @@
-/** An assembly takes the place of another: whole, only when it is good, and never under somebody who reads the old one. */
+/** Tests that an assembly is replaced as a unit, only after a successful synth, and never while it is locked. */
 
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-/** Writes an assembly of one file. */
+/** Writes a single-file assembly. */
 const write = (name: string, isGood = true) =>
   replaceAssembly(output, (made) => {
     mkdirSync(made);
@@ -22,31 +22,31 @@ const write = (name: string, isGood = true) =>
     return isGood;
   });
 
-test('a new assembly has nothing of the one before, and nothing is left beside it', () => {
+test('replaces the old assembly completely and leaves no temporary files', () => {
   expect([write('one.json'), write('two.json')]).toEqual([true, true]);
   expect(readdirSync(output)).toEqual(['two.json']);
   expect(readdirSync(folder)).toEqual(['cdk.out']);
 });
 
-test('one that fails leaves the last good one', () => {
+test('a failed synth keeps the previous assembly', () => {
   write('good.json');
   expect(write('bad.json', false)).toBe(false);
   expect(readdirSync(output)).toEqual(['good.json']);
   expect(readdirSync(folder)).toEqual(['cdk.out']);
 });
 
-test.each(['read.1.1.lock', 'synth.lock'])('while a living process has its %s there, nothing is made', (lock) => {
+test.each(['read.1.1.lock', 'synth.lock'])('writes nothing while a running process holds %s', (lock) => {
   write('deployed.json');
   writeFileSync(join(output, lock), String(process.pid));
   expect(() => write('new.json')).toThrow(
     new AssemblyInUse(
-      `${output} is in use by a command of the CDK (process ${process.pid}): try again when that has ended, or name another folder by --output`,
+      `${output} is in use by a CDK command (process ${process.pid}): try again after it exits, or choose another folder with --output`,
     ),
   );
   expect(readdirSync(output).sort()).toEqual(['deployed.json', lock].sort());
 });
 
-test('who began to read while it was made keeps what is there', () => {
+test('keeps the old assembly if a reader locks it during the synth', () => {
   write('deployed.json');
   const begin = () =>
     replaceAssembly(output, (made) => {
@@ -58,22 +58,22 @@ test('who began to read while it was made keeps what is there', () => {
   expect(readFileSync(join(output, 'deployed.json'), 'utf8')).toBe('{}');
 });
 
-test('a lock that was left by a process that is gone stops nobody', () => {
+test('ignores a stale lock', () => {
   write('deployed.json');
-  // Above the highest id that Linux gives.
+  // Above Linux's maximum process id.
   writeFileSync(join(output, 'read.4194305.1.lock'), '4194305');
   expect(write('new.json')).toBe(true);
 });
 
-test('the last good one is put back when the new one cannot take its place', () => {
+test('restores the previous assembly if the swap fails', () => {
   write('good.json');
-  // Nothing was made that could.
+  // The callback writes nothing, so the rename fails.
   expect(() => replaceAssembly(output, () => true)).toThrow('ENOENT');
   expect(readdirSync(output)).toEqual(['good.json']);
   expect(readdirSync(folder)).toEqual(['cdk.out']);
 });
 
-test('the last good one is put back after a synth that was killed while it took its place', () => {
+test('restores the previous assembly after a synth was killed during the swap', () => {
   write('good.json');
   const left = join(folder, '.cdk.out-killed');
   mkdirSync(left);

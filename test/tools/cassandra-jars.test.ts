@@ -1,4 +1,4 @@
-/** Fetching Cassandra's jars: what is missing is named, and what is fetched is what was pinned, however many fetch it at once. */
+/** Tests downloading the Cassandra jars: prerequisites, digest verification and concurrent downloads. */
 
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { fetchCassandra, missingForCassandra } from '../../tools/cassandra/jars.ts';
 
-/** Of `printf one >one.jar; printf two >two.jar; sha256sum *.jar | sha256sum`. */
+/** The output of `printf one >one.jar; printf two >two.jar; sha256sum *.jar | sha256sum`. */
 const JARS_SHA256 = 'f3ed1b6d52edfb68152597110f0678748281b8db8af40f3c15958ae0474d95c4';
 const PINS = { version: '5.0.9', jolokiaVersion: '2.2.9', jarsSha256: JARS_SHA256 };
 
 let folder: string;
-/** What is in the folder's `bin` comes before any other program. */
+/** Puts the test's `bin` directory first on the PATH. */
 const environment = () => ({ ...process.env, PATH: `${join(folder, 'bin')}:${process.env['PATH']}` });
 const asked = () => ({ cacheFolder: join(folder, 'cache'), pins: PINS, environment: environment() });
 beforeEach(() => {
@@ -21,7 +21,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** Puts a Maven of ours before any other, which does what a script says once it knows the folder, as `$folder`. */
+/** Installs a fake `mvn` that runs the script with `$folder` set to the output directory. */
 function putMaven(script: string): void {
   mkdirSync(join(folder, 'bin'));
   const parse =
@@ -32,7 +32,7 @@ function putMaven(script: string): void {
 
 const JARS = 'printf one >"$folder/one.jar"; printf two >"$folder/two.jar"';
 
-test('of several who fetch at once each has all jars, and nothing else is left', async () => {
+test('concurrent downloads all get the complete jars and leave no temporary files', async () => {
   putMaven(JARS);
   const fetched = await Promise.all(Array.from({ length: 4 }, () => fetchCassandra(asked())));
   expect(new Set(fetched)).toEqual(new Set([join(folder, 'cache', 'cassandra-5.0.9', 'lib')]));
@@ -40,7 +40,7 @@ test('of several who fetch at once each has all jars, and nothing else is left',
   expect(readdirSync(fetched[0] ?? '').sort()).toEqual(['one.jar', 'two.jar']);
 });
 
-test('jars that are here are not fetched again, and others than those of the pins are fetched anew', async () => {
+test('reuses cached jars and replaces those that do not match the digest', async () => {
   putMaven(JARS);
   const lib = join(folder, 'cache', 'cassandra-5.0.9', 'lib');
   mkdirSync(lib, { recursive: true });
@@ -54,14 +54,14 @@ function putMavenThatFails(): void {
   writeFileSync(join(folder, 'bin', 'mvn'), '#!/bin/sh\necho "no route to host"; exit 1\n');
 }
 
-test('other jars than those of the ring image are refused, and not kept', async () => {
+test('rejects and discards a download with the wrong digest', async () => {
   putMaven(`${JARS}; printf evil >"$folder/three.jar"`);
   const fetching = fetchCassandra(asked());
   await expect(fetching).rejects.toThrow(`the jars of Cassandra 5.0.9 must have the digest ${JARS_SHA256}, got `);
   expect(existsSync(join(folder, 'cache', 'cassandra-5.0.9', 'lib'))).toBe(false);
 });
 
-test('a Maven that fails is heard, and what it needs is said', async () => {
+test("reports a Maven failure with Maven's output and the prerequisites", async () => {
   putMaven('');
   putMavenThatFails();
   const fetching = fetchCassandra(asked());
@@ -69,7 +69,7 @@ test('a Maven that fails is heard, and what it needs is said', async () => {
   expect(readdirSync(join(folder, 'cache', 'cassandra-5.0.9'))).toEqual([]);
 });
 
-test('a machine without Java is told which it needs, and so is one whose Java is too new', () => {
+test('reports a missing or unsupported Java version', () => {
   const missing = () => missingForCassandra({ environment: { PATH: folder } });
   expect(missing()).toContain('java 11 or 17 (Debian: openjdk-17-jre-headless)');
   writeFileSync(join(folder, 'java'), '#!/bin/sh\necho \'openjdk version "21.0.2" 2024-01-16\' >&2\n', { mode: 0o755 });

@@ -1,4 +1,4 @@
-/** The policy that CloudFormation works with: enough for the templates, and nothing that they do not ask for. */
+/** Tests that the CloudFormation execution policy allows what the templates need and nothing else. */
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
@@ -17,7 +17,7 @@ test('docs/deploy-policy.json matches regions/: npm run docs updates it', () =>
 test('it fits into a managed policy: if not, use fewer environments or regions in one checkout', () =>
   expect(text.replaceAll(/\s/g, '').length).toBeLessThanOrEqual(DEPLOY_POLICY_CHARACTERS_MAX));
 
-test('every service of the templates may be built, and every allowed service is one of theirs', () => {
+test('allows exactly the services that the templates use', () => {
   const allowedServices = new Set(
     statements
       .filter(({ Effect }) => Effect === 'Allow')
@@ -52,7 +52,7 @@ test('every service of the templates may be built, and every allowed service is 
   ]);
 });
 
-test('a resource of a service without a row is named', () => {
+test('throws for a resource type of an unknown service', () => {
   const [{ name } = { name: '' }] = stacks;
   const changed = changedStacks(stacks, name, ({ Resources }) => {
     Resources['Table'] = { Type: 'AWS::DynamoDB::Table', Properties: {} };
@@ -90,7 +90,7 @@ describe('it allows', () => {
   ])('%s', (action) => expect(isAllowed(action)).toBe(true));
 });
 
-describe('it refuses', () => {
+describe('it does not allow', () => {
   test.each([
     'iam:CreateUser',
     'iam:CreateAccessKey',
@@ -117,12 +117,12 @@ describe('it refuses', () => {
 describe('roles', () => {
   const names = resourcesOf(stacks, 'AWS::IAM::Role').map(({ stack, id }) => `${stack.name}-${id}`);
 
-  test('of every stack can be made, under the names that CloudFormation gives them', () => {
+  test('can be created for every stack under their generated names', () => {
     expect(names.length).toBeGreaterThan(0);
     expect(names.filter((name) => !covers('RolesOfOurStacks', `arn:aws:iam::333333333333:role/${name}`))).toEqual([]);
   });
 
-  test('of an environment with the longest name can be made, although CloudFormation shortens the names of its roles', () => {
+  test('can be created for the longest environment name, even though CloudFormation truncates role names', () => {
     const name = 'preproductiontwo';
     const renamed = stacks.map((stack) =>
       stack.environment === 'prod' ? { ...stack, environment: name, name: stack.name.replace('prod', name) } : stack,
@@ -142,7 +142,7 @@ describe('roles', () => {
     },
   );
 
-  test('are passed to the services that the templates trust, and get no policy of AWS but those that they name', () => {
+  test('are limited to the trusted services and managed policies in the templates', () => {
     expect(statement('PassThem').Condition).toEqual({
       StringEquals: {
         'iam:PassedToService': [
@@ -166,12 +166,12 @@ describe('roles', () => {
   });
 });
 
-test('nothing is built in a region that is not ours', () =>
+test('regional actions are limited to the configured regions', () =>
   expect(statement('BuildInOurRegions').Condition).toEqual({
     StringEquals: { 'aws:RequestedRegion': ['us-east-1', 'us-east-2', 'us-west-2'] },
   }));
 
-test('buckets are those of ours', () => {
+test("bucket actions are limited to the project's buckets", () => {
   const buckets = resourcesOf(stacks, 'AWS::S3::Bucket').map(({ resource }) =>
     String(resource.Properties?.['BucketName']),
   );
@@ -180,7 +180,7 @@ test('buckets are those of ours', () => {
   expect(covers('Buckets', 'arn:aws:s3:::cdk-piclidp-assets-333333333333-us-east-1')).toBe(false);
 });
 
-/** Whether some statement allows an action, on whatever resource and condition, and none denies it. */
+/** Whether a statement allows the action and none denies it, ignoring resources and conditions. */
 function isAllowed(action: string): boolean {
   const effects = statements
     .filter(({ Action }) => [Action].flat().some((pattern) => matches(pattern, action)))
@@ -198,7 +198,7 @@ function statement(sid: string) {
   return found;
 }
 
-/** As IAM reads a star. */
+/** Matches an IAM wildcard pattern. */
 function matches(pattern: string, value: string): boolean {
   const [first = '', ...others] = pattern.split('*');
   if (others.length === 0) return value === first;

@@ -1,4 +1,7 @@
-/** The package where somebody installs it, without a checkout: on the machine's own Node, below a name with a space, run by who may not write there. */
+/**
+ * Tests the installed npm package without a checkout: on the system's Node, under a path with a space, as a user
+ * without write access.
+ */
 
 import { execFile, spawn } from 'node:child_process';
 import {
@@ -22,7 +25,7 @@ const run = promisify(execFile);
 const SLOW_MS_MAX = 300_000;
 const NOBODY = 65_534;
 
-/** Root is everywhere allowed to write: who is root runs it as nobody. */
+/** Root can write anywhere, so drop to the user `nobody`. */
 const user = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : {};
 const PATH = (process.env['PATH'] ?? '')
   .split(delimiter)
@@ -31,7 +34,7 @@ const PATH = (process.env['PATH'] ?? '')
 
 let folder: string;
 let program: string;
-/** From where it is called. */
+/** The working directory of the commands. */
 let here: string;
 const options = () => ({ cwd: here, env: { PATH, HOME: here }, ...user });
 
@@ -52,14 +55,14 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /**
- * Puts the packages that ours needs, and not those of its developers, where npm would unpack them, which takes it half a minute. It finds
- * them there as in any project that has some of them already, and fetches what is missing or wrong.
+ * Pre-populates `node_modules` with the production dependencies, which saves npm 30 seconds of unpacking. npm still
+ * fetches any that are missing or wrong.
  */
 async function bringPackages(project: string): Promise<void> {
   const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as {
     packages: Readonly<Record<string, { readonly dev?: boolean }>>;
   };
-  // Those within others come with them.
+  // Nested packages are copied with their parents.
   const needed = Object.keys(packages).filter(
     (path) => /^node_modules\/(?!.*\/node_modules\/)/.test(path) && packages[path]?.dev !== true && existsSync(path),
   );
@@ -67,12 +70,12 @@ async function bringPackages(project: string): Promise<void> {
     .map((name) => join('node_modules/.bin', name))
     .filter((command) => needed.some((path) => join(command, '..', readlinkSync(command)).startsWith(`${path}/`)));
   const copy = (how: string) => run('cp', [how, '--parents', ...needed, ...commands, project]);
-  // Where the temporary folder is on another disk, nothing can be linked.
+  // Hard links fail if the temporary directory is on another file system.
   await copy('-al').catch(() => copy('-a'));
 }
 
 test(
-  'picl-idp start runs the service, with its data where it is called',
+  'picl-idp start runs the service and stores data in the working directory',
   async () => {
     const box = spawn(program, ['start', '--port', '0', '--mail-port', '0'], options());
     const ended = new Promise((resolve) => box.once('exit', resolve));
@@ -99,25 +102,25 @@ test(
 );
 
 test(
-  'other commands run as well, and one that needs templates says where they are made',
+  'other commands work, and those that need templates explain how to create them',
   async () => {
     const { stdout } = await run(program, ['start', '--help'], options());
     expect(stdout).toMatch(/^Usage: picl-idp start \[options\]\n[\s\S]* --port <number> /);
     const key = join(here, 'keys.json');
     await run(program, ['keys', 'create', '--file', key], options());
     expect(existsSync(key)).toBe(true);
-    // Environments come with the package, as data.
+    // The package includes the environment definitions.
     const { environments } = loadEnvironments();
     await expect(run(program, ['keys', 'init', 'no-such'], options())).rejects.toMatchObject({
       stderr: `picl-idp: environment: got "no-such", allowed: ${environments.map(({ name }) => name).join(', ')}\n`,
     });
     for (const { name } of environments.filter(({ shape }) => 'oneMachine' in shape)) {
       const filled = await run(program, ['keys', 'init', name], options());
-      expect(filled.stdout).toBe(`${name} declares no secrets: its machine makes its own\n`);
+      expect(filled.stdout).toBe(`${name} declares no secrets: its single instance generates them\n`);
     }
     await expect(run(program, ['cost', 'prod'], options())).rejects.toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/^picl-idp: assembly: .*"npm run synth" in a checkout makes the assembly.*\n$/),
+      stderr: expect.stringMatching(/^picl-idp: assembly: .*"npm run synth" in a checkout to create it.*\n$/),
     });
   },
   SLOW_MS_MAX,

@@ -1,4 +1,4 @@
-/** Moto as our tests start it: side by side, loudly when it cannot start, and gone with whoever started it. */
+/** Tests the moto launcher: concurrent servers, startup errors, and exiting with the parent process. */
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -8,27 +8,27 @@ import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.t
 
 let motos: readonly Moto[];
 
-// Two at once, as two files of tests start them, with the environment made by whichever comes first.
+// Start two concurrently, as parallel test files do. The first one creates the Python environment.
 beforeAll(async () => {
   motos = await Promise.all([startMoto(), startMoto({ accountId: '210987654321' })]);
 }, MOTO_START_MS_MAX);
 afterAll(() => Promise.all(motos.map((moto) => moto.stop())));
 
-test('two of them stand side by side, each in an account of its own', async () =>
+test('two servers run side by side with separate accounts', async () =>
   expect(await Promise.all(motos.map(accountOf))).toEqual(['123456789012', '210987654321']));
 
-describe('a call of any API', () => {
+describe('a generic API call', () => {
   const call = (service: string, operation: string, parameters: object, more = {}) =>
     motos[0]?.call({ service, region: 'us-east-1', operation, parameters, ...more });
 
-  test('makes what clients find, with numbers and names as CloudFormation writes them', async () => {
+  test('creates resources from CloudFormation-style names and numbers', async () => {
     expect(await call('sqs', 'CreateQueue', { queueName: 'mails', attributes: { VisibilityTimeout: 30 } })).toEqual({
       QueueUrl: expect.stringMatching(/\/mails$/),
     });
     expect(await call('sqs', 'ListQueues', {})).toEqual({ QueueUrls: [expect.stringMatching(/\/mails$/)] });
   });
 
-  test('gives a hosted zone the id that templates name', async () => {
+  test('creates a hosted zone with a given id', async () => {
     const parameters = { Name: 'idp.example.org', CallerReference: '1' };
     await call('route53', 'CreateHostedZone', parameters, { zoneId: 'Z0PUBLIC' });
     expect(await call('route53', 'GetHostedZone', { Id: 'Z0PUBLIC' })).toMatchObject({
@@ -36,7 +36,7 @@ describe('a call of any API', () => {
     });
   });
 
-  test('is refused as the service refuses it', async () => {
+  test("rejects with the service's error", async () => {
     await expect(call('ec2', 'DescribeVpcs', { VpcIds: ['vpc-0'] })).rejects.toMatchObject({
       name: 'InvalidVpcID.NotFound',
       message: "VpcID {'vpc-0'} does not exist.",
@@ -44,7 +44,7 @@ describe('a call of any API', () => {
     await expect(call('ec2', 'CreateVpc', { CidrBlok: '' })).rejects.toThrow('Unknown parameter in input: "CidrBlok"');
   });
 
-  test('that moto lacks is held to the model of the service, or refused: no request leaves for AWS', async () => {
+  test('that moto lacks is validated against the service model or rejected, and never sent to AWS', async () => {
     const parameters = { name: 'one', semanticVersion: '1.0.0', platform: 'Linux', clientToken: '1' };
     expect(await call('imagebuilder', 'CreateComponent', parameters, { checkOnly: true })).toEqual(parameters);
     const nameless = call('imagebuilder', 'CreateComponent', { ...parameters, name: undefined }, { checkOnly: true });
@@ -53,15 +53,15 @@ describe('a call of any API', () => {
   });
 });
 
-test('one that was stopped answers nobody', async () => {
+test('a stopped server rejects requests', async () => {
   const moto = await startMoto();
   await moto.stop();
   await expect(fetch(moto.url)).rejects.toThrow('fetch failed');
   const call = { service: 'sqs', region: 'us-east-1', operation: 'ListQueues', parameters: {} };
-  await expect(moto.call(call)).rejects.toThrow('moto has ended');
+  await expect(moto.call(call)).rejects.toThrow('moto has exited');
 });
 
-test('it is gone when the process that started it was killed', async () => {
+test('the server exits when its parent process is killed', async () => {
   const program = `import { startMoto } from './tools/moto/moto.ts';
     const { url } = await startMoto();
     console.log(url);
@@ -71,14 +71,14 @@ test('it is gone when the process that started it was killed', async () => {
   await expect(untilGone(stdout.trim())).resolves.toBe(true);
 });
 
-test('without python3 the fault names what to install', async () => {
+test('the error for a missing python3 says what to install', async () => {
   const path = process.env['PATH'];
   process.env['PATH'] = '/nonexistent';
   const start = startMoto();
   process.env['PATH'] = path;
   await expect(start).rejects.toThrow(
     'moto 5.2.5 did not start: it needs python3 >= 3.10 with venv (tools/install-test-packages.sh) ' +
-      'and PyPI on its first start. It printed:\nspawn python3 ENOENT',
+      'and PyPI on its first start. Output:\nspawn python3 ENOENT',
   );
 });
 

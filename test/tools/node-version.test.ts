@@ -1,10 +1,10 @@
-/** Where the Node that is installed along does not run, another one of the machine is used. It may be too old. */
+/** Tests the Node version check. If the bundled Node cannot run, the system's Node is used and may be too old. */
 
 import { readFileSync } from 'node:fs';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from '@jest/globals';
 
-/** What is said to a version of Node, and the code that it leaves with. */
+/** Runs the check as the given Node version and returns its message and exit code. */
 function told(version: string): readonly unknown[] {
   const said: unknown[] = [];
   const process = {
@@ -16,13 +16,13 @@ function told(version: string): readonly unknown[] {
   return said;
 }
 
-test('an old Node is told that it is too old, and the one that is needed nothing', () => {
-  const message = 'Node 20.20.2 is too old: 24 or later is needed. On Linux, npm ci brings it along.\n';
+test('rejects an old Node and silently accepts the required version', () => {
+  const message = 'Node 20.20.2 is too old: 24 or later is needed. On Linux, npm ci installs it.\n';
   expect(told('20.20.2')).toEqual([message, 1]);
   expect(told('24.0.0')).toEqual([]);
 });
 
-test('every command that is written in TypeScript asks first', () => {
+test('every TypeScript npm script checks the Node version first', () => {
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { scripts: Record<string, string> };
   const late = Object.entries(scripts).filter(
     ([name, script]) =>

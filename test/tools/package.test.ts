@@ -1,4 +1,4 @@
-/** The package as newcomers and other projects get it. */
+/** Tests the npm package's contents and dependencies. */
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -19,11 +19,11 @@ const { satisfies }: { satisfies(version: string, range: string): boolean } = cr
 const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
 const manifest = readJson('package.json');
 
-/** What is loaded together with a file; types are not. */
+/** Matches static imports, except type-only ones. */
 const LOADED_ALONG = /^(?:import|export)(?! type\b)(?:[^;'"]*?\bfrom)? '([^']+)';/gm;
 const LOADED_LATER = /\bimport\('([^']+)'\)/g;
 
-/** Every file that is loaded from some, and every package beside Node's own. */
+/** Returns the files and non-builtin packages that the given files import transitively. */
 function loadedFrom(files: readonly string[], ...ways: readonly RegExp[]) {
   const reached = new Set(files);
   const packages = new Set<string>();
@@ -37,35 +37,36 @@ function loadedFrom(files: readonly string[], ...ways: readonly RegExp[]) {
   return { files: [...reached], packages: [...packages] };
 }
 
-test('npm ci says nothing against Node 20, which only has to run npm', () => {
+test('npm ci gives no engine warnings on Node 20, which only has to run npm', () => {
   const packages: Readonly<Record<string, Locked>> = readJson('package-lock.json').packages;
   const complaining = Object.entries(packages)
     .filter(([, { optional }]) => optional !== true)
     .filter(([, { engines }]) => engines?.node !== undefined && !satisfies('20.9.0', engines.node));
-  // After an update: take "engines" out of these entries. npm leaves it so, and hides no other warning.
+  // After a dependency update, remove "engines" from these lockfile entries. npm keeps that edit, and other warnings
+  // still show.
   expect(complaining.map(([path]) => path)).toEqual([]);
 });
 
-test('the help of a command loads no more than what reads command lines', () => {
+test('--help loads no package except commander', () => {
   const { files, packages } = loadedFrom(['operator/picl-idp.ts'], LOADED_ALONG);
   expect(files).toContain('app/operator/firefox/command.ts');
   expect(packages).toEqual(['commander']);
 });
 
-test('all that an installed package loads comes with it', () => {
+test('the package includes every file and dependency that it imports', () => {
   const programs = ['app', 'operator']
     .flatMap((folder) => sourceFilesBelow('.', folder))
     .filter((file) => file.endsWith('.ts'));
   const { files, packages } = loadedFrom([...programs, 'tools/start.ts'], LOADED_ALONG, LOADED_LATER);
   expect(files).toContain('tools/cassandra/jars.ts');
   const folders = new Set(files.map((file) => file.split('/')[0]));
-  // Documents are for people.
+  // The docs are shipped but never imported.
   expect([...folders, 'docs'].sort()).toEqual(manifest.files);
   expect(packages).toContain('esbuild');
   expect(packages.filter((name) => !(name in manifest.dependencies))).toEqual([]);
 });
 
-test('the release of an installed package, which has no lockfile, follows the packages around it', () => {
+test("an installed package's release hash depends on its installed dependencies", () => {
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
   const write = (path: string, value: object) => {
     mkdirSync(dirname(join(folder, path)), { recursive: true });

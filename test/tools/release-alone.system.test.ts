@@ -1,4 +1,7 @@
-/** A release by itself: with Node and nothing else of the project, every role starts by its unit's own command, and answers. Slow: it bundles. */
+/**
+ * Tests that a release is self-contained: with only Node, every role starts from its systemd command and serves
+ * requests. Slow, because it builds a release.
+ */
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import {
@@ -36,7 +39,7 @@ let settings: Readonly<Record<string, Readonly<Record<string, string>>>>;
 let urls: Readonly<Record<string, string>>;
 const children: ChildProcess[] = [];
 
-/** The commands of a unit, on this machine instead of `/opt`, `/run` and a host's own name. */
+/** Returns a unit's `ExecStart` commands, with `/opt`, `/run` and the host name redirected for the test. */
 const commandsOf = (role: string) =>
   (readUnit(`picl-idp-${role}.service`).get('ExecStart') ?? []).map((line) =>
     line.replaceAll('/opt/', `${machine}/opt/`).replaceAll('%t/', `${machine}/run/`).replaceAll('%H', HOST).split(' '),
@@ -88,7 +91,7 @@ async function fillSettings(tls: string): Promise<void> {
     box: `http://127.0.0.1:${ports.box}`,
   };
   const { webhead = '', tokenserver = '', keysigner = '', dbwriter = '' } = urls;
-  /** What every server is told. */
+  /** Settings common to every server. */
   const server = (role: string, port: number, url: string) => ({
     [`${role}_LISTEN_HOST`]: '127.0.0.1',
     [`${role}_PORT`]: String(port),
@@ -207,7 +210,7 @@ async function fillSettings(tls: string): Promise<void> {
   };
 }
 
-/** Starts a role as systemd would: its unit's command, its settings, and no other variable. */
+/** Starts a role as systemd would, with only its settings in the environment. */
 function startRole(role: string): ChildProcess {
   const [[program = '', ...parameters] = []] = commandsOf(role);
   const child = spawn(program, parameters, {
@@ -256,13 +259,13 @@ const versionText = (commit: string) =>
   `${JSON.stringify({ version: '0.1.0', commit, source: 'picl-idp', release: releaseId() }, null, 2)}\n`;
 const releaseId = () => JSON.parse(readFileSync(join(release, 'release.json'), 'utf8')).release;
 
-test('no package of the project is within its reach', () => {
+test('the release cannot resolve any node_modules directory', () => {
   for (let folder = release; folder !== dirname(folder); folder = dirname(folder))
     expect(existsSync(join(folder, 'node_modules'))).toBe(false);
 });
 
 test.each(['keysigner', 'dbwriter', 'webhead', 'tokenserver', 'mail-sink', 'box'])(
-  '%s starts, and tells its heartbeat and the release',
+  '%s starts and serves its heartbeat and version',
   async (role) => {
     const child = startRole(role);
     expect(await askUntilServing(role, child)).toEqual({ status: 200, body: '{}' });
@@ -271,7 +274,7 @@ test.each(['keysigner', 'dbwriter', 'webhead', 'tokenserver', 'mail-sink', 'box'
   SLOW_MS_MAX,
 );
 
-test('the webhead has a stretcher, and reaches the keysigner and the store, over TLS with the certificate', async () => {
+test('the webhead starts its password hasher and reaches the keysigner and store, with TLS enabled', async () => {
   const [keysigner, dbwriter, webhead] = children;
   expect(dbwriter?.exitCode ?? keysigner?.exitCode).toBeNull();
   const programs = (await processesBelow(webhead?.pid ?? 0)).map(({ command }) => command);
@@ -281,7 +284,7 @@ test('the webhead has a stretcher, and reaches the keysigner and the store, over
 });
 
 test(
-  'each ends with 0 when systemd asks it to stop',
+  'every role exits with code 0 on SIGTERM',
   async () => {
     const ends = children.map((child) => new Promise((resolve) => child.once('exit', resolve)));
     for (const child of children) child.kill('SIGTERM');
@@ -291,7 +294,7 @@ test(
 );
 
 test(
-  'a release without a label says that it does not know its commit',
+  'a release without a commit file reports its commit as unknown',
   async () => {
     rmSync(join(release, 'commit'));
     await askUntilServing('mail-sink', startRole('mail-sink'));

@@ -1,4 +1,4 @@
-/** `npm run release` as an operator calls it. */
+/** Tests the `npm run release` command line. */
 
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ const release = (...parameters: string[]) =>
   run(process.execPath, ['--disable-warning=ExperimentalWarning', 'tools/release-command.ts', ...parameters]);
 
 test(
-  'it builds the release into dist/ and tells folder, id, hash and size, for people and for programs',
+  'builds the release into dist/ and prints its folder, id, hash and size as text or JSON',
   async () => {
     const told = JSON.parse((await release('--json')).stdout);
     const contentHash = hashReleaseInputs(process.cwd());
@@ -30,7 +30,7 @@ test(
 test.each([
   [['--jsno'], "error: unknown option '--jsno'"],
   [['everything'], 'error: too many arguments'],
-])('%p is refused with help', async (parameters, message) => {
+])('rejects %p with a usage hint', async (parameters, message) => {
   const refused = release(...parameters);
   await expect(refused).rejects.toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining(message) });
   await expect(refused).rejects.toMatchObject({ stderr: expect.stringContaining('npm run release -- --help') });

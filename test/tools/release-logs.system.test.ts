@@ -1,4 +1,4 @@
-/** Where the services of a release log: each in a folder of its own, which it alone writes to and log agents read. Needs root. */
+/** Tests that each service has a log directory that only it can write and that log agents can read. Needs root. */
 
 import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { readUnit, serviceNames, UNITS_FOLDER } from '../support/unit-file.ts';
 
-/** They have few words, which the journal keeps: what runs a single command, what has a format of its own, and what looks after the files. */
+/** Low-volume units that log only to the systemd journal. */
 const WITHOUT_FOLDER = [
   'picl-idp-certificate.service',
   'picl-idp-caddy.service',
@@ -26,14 +26,14 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 test.each(serviceNames().filter((name) => !WITHOUT_FOLDER.includes(name)))(
-  '%s has a folder of its own for its lines, and leaves its last words in the journal',
+  '%s has its own log directory and sends stdout and stderr to the journal',
   (name) => {
     const role = /^picl-idp-(.*)\.service$/.exec(name)?.[1];
     const unit = readUnit(name);
     expect(unit.get('LogsDirectory')).toEqual([`picl-idp/${role}`]);
     expect(unit.get('LogsDirectoryMode')).toEqual(['0750']);
     expect([unit.get('StandardOutput'), unit.get('StandardError')]).toEqual([['journal'], ['journal']]);
-    // One that systemd has to give to the user loses the rights of adm, and no line of it is ever sent.
+    // If systemd has to chown the directory, it loses the ACL for `adm` and its logs are never shipped.
     const [user] = unit.get('User') ?? [];
     if (user !== undefined)
       expect(TMPFILES).toMatch(new RegExp(`^d +/var/log/picl-idp/${role} +0750 ${user} ${user}$`, 'm'));
@@ -47,7 +47,7 @@ function canRead(file: string, group: string | undefined): boolean {
   return status === 0;
 }
 
-test('what a service writes into its folder is read by members of adm, and by nobody else', () => {
+test('only members of adm can read the log files of another user', () => {
   const logs = join(folder, 'picl-idp');
   const lines = TMPFILES.split('\n');
   const own = lines.filter((line) => line.includes(' /var/log/picl-idp'));
@@ -68,7 +68,7 @@ test('what a service writes into its folder is read by members of adm, and by no
     status: 0,
     stderr: '',
   });
-  // Java asks for more than a log file needs, and a folder's default entries replace the umask.
+  // Java creates log files with broad permissions, and a directory's default ACL overrides the umask.
   expect(statSync(file).mode & 0o007).toBe(0);
   expect([canRead(file, 'adm'), canRead(file, undefined), canRead(file, 'users')]).toEqual([true, false, false]);
 });

@@ -1,4 +1,4 @@
-/** The systemd units of a release: systemd itself finds nothing wrong with them, they are hardened, and they start and stop as a service needs. */
+/** Tests a release's systemd units: validity, hardening, and start and stop behavior. */
 
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { readUnit, serviceNames, UNITS_FOLDER } from '../support/unit-file.ts';
 
 const run = promisify(execFile);
-/** Tenths: what `systemd-analyze security` calls 3.0. */
+/** In tenths: a `systemd-analyze security` score of 3.0. */
 const EXPOSURE_MAX = '30';
 const ROLES = ['box', 'dbwriter', 'keysigner', 'log-router', 'mail-sink', 'tokenserver', 'webhead'];
 const ONESHOTS = ['picl-idp-attach.service', 'picl-idp-certificate.service', 'picl-idp-ring-identity.service'];
@@ -21,7 +21,7 @@ const LOGS = ['picl-idp-log-agent.service', 'picl-idp-log-cleaner.service'];
 const roleUnit = (role: string) => `picl-idp-${role}.service`;
 const first = (unit: string, setting: string) => readUnit(unit).get(setting)?.[0];
 
-/** A machine's files as far as units name them: programs are empty. */
+/** A fake root file system with empty files for the programs that the units run. */
 let machine: string;
 beforeAll(() => {
   machine = mkdtempSync(join(tmpdir(), 'picl-idp-units-'));
@@ -50,18 +50,18 @@ const verify = (...units: readonly string[]) =>
 const score = (file: string) =>
   run('systemd-analyze', ['security', '--no-pager', '--offline=true', `--threshold=${EXPOSURE_MAX}`, file]);
 
-test('there is one for each role, for the certificate, for what a machine attaches, for HTTPS of the box, for a ring node, and for logs', () =>
+test('there are units for each role, the certificate, volume attachment, Caddy, Cassandra and logging', () =>
   expect(serviceNames().toSorted()).toEqual(
     [...ROLES.map(roleUnit), ...ONESHOTS, ...LOGS, CADDY, CASSANDRA, RING_NODE, ROUTES].toSorted(),
   ));
 
-test('systemd finds nothing wrong with them on a machine that has what they name', async () =>
+test('all units pass systemd-analyze verify', async () =>
   expect(await verify(...serviceNames(), 'picl-idp-log-cleaner.timer')).toEqual({ stdout: '', stderr: '' }));
 
 test.each([
-  ['whose program is not there', 'ExecStart=/usr/bin/openssl', 'ExecStart=/usr/bin/closedssl', 'is not executable'],
+  ['whose program is missing', 'ExecStart=/usr/bin/openssl', 'ExecStart=/usr/bin/closedssl', 'is not executable'],
   ['with a misspelt setting', 'PrivateNetwork=', 'PrivateNetwrok=', 'PrivateNetwrok'],
-])('systemd refuses, or warns of, a unit %s', async (_what, right, wrong, message) => {
+])('systemd-analyze verify reports a unit %s', async (_what, right, wrong, message) => {
   const text = readFileSync(join(UNITS_FOLDER, 'picl-idp-certificate.service'), 'utf8');
   expect(text).toContain(right);
   writeFileSync(join(machine, 'etc/systemd/system/picl-idp-wrong.service'), text.replace(right, wrong));
@@ -72,12 +72,12 @@ test.each([
   expect(said).toContain(message);
 });
 
-test.each(serviceNames())('%s is exposed by 3.0 at most', async (name) => {
+test.each(serviceNames())('%s has an exposure score of at most 3.0', async (name) => {
   const { stdout } = await score(join(UNITS_FOLDER, name));
   expect(stdout).toContain(`Overall exposure level for ${name}`);
 });
 
-test('a unit that is not hardened is told apart', async () => {
+test('an unhardened unit fails the exposure check', async () => {
   const soft = join(machine, 'picl-idp-soft.service');
   const text = readFileSync(join(UNITS_FOLDER, roleUnit('webhead')), 'utf8');
   const hardening = /^(Capability|Protect|Private|Restrict[ANRS]|SystemCall|NoNew)\w+=.*\n/gm;
@@ -88,7 +88,7 @@ test('a unit that is not hardened is told apart', async () => {
 describe.each(ROLES)('%s', (role) => {
   const unit = roleUnit(role);
 
-  test('runs its program of the release, with the settings that user data writes, as a user of its own', () => {
+  test('runs its release program as a dedicated user, with the settings from user data', () => {
     expect(first(unit, 'ExecStart')).toBe(
       `/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning /opt/picl-idp/release/${role}.js`,
     );
@@ -97,22 +97,22 @@ describe.each(ROLES)('%s', (role) => {
     expect(first(unit, 'WantedBy')).toBe('multi-user.target');
   });
 
-  test('comes up by itself for as long as it takes, but not with wrong settings', () => {
+  test('restarts indefinitely, except after a configuration error', () => {
     expect(first(unit, 'Restart')).toBe('always');
     expect(first(unit, 'StartLimitIntervalSec')).toBe('0');
     expect(first(unit, 'RestartPreventExitStatus')).toBe('78');
   });
 
-  test('is given the 30 s that it may take to stop, and tells its own processes itself', () => {
+  test('gets over 30 s to stop, and signals its child processes itself', () => {
     expect(Number(first(unit, 'TimeoutStopSec'))).toBeGreaterThan(30);
     expect(first(unit, 'KillMode')).toBe('mixed');
     expect(readUnit(unit).has('KillSignal')).toBe(false);
   });
 
-  test('may ask which addresses there are, as a server does that listens on every one', () =>
+  test('can use netlink, which a server needs to list the addresses it listens on', () =>
     expect(first(unit, 'RestrictAddressFamilies')?.split(' ')).toContain('AF_NETLINK'));
 
-  test('leaves no memory behind in a core dump, and lets Node compile', () => {
+  test("disables core dumps and allows Node's JIT compiler", () => {
     expect(first(unit, 'LimitCORE')).toBe('0');
     expect(readUnit(unit).has('MemoryDenyWriteExecute')).toBe(false);
   });
@@ -128,50 +128,50 @@ test.each(['webhead', 'keysigner', 'dbwriter', 'tokenserver'])(
   },
 );
 
-test.each(['keysigner', 'dbwriter'])('no key of the %s is swapped to a disk', (role) =>
+test.each(['keysigner', 'dbwriter'])('the %s never swaps, so its keys stay off disk', (role) =>
   expect(first(roleUnit(role), 'MemorySwapMax')).toBe('0'),
 );
 
-test('the box starts only with its volume, where it has one', () => {
+test('the box starts only after its volume, if any, is attached', () => {
   expect(first(roleUnit('box'), 'Requires')).toBe('picl-idp-attach.service');
   expect(first(roleUnit('box'), 'After')).toContain('picl-idp-attach.service');
   expect(first('picl-idp-attach.service', 'ConditionPathExists')).toBe('/etc/picl-idp/attach.env');
 });
 
-test('HTTPS comes with the box and outlives its restarts, on machines whose user data tells of it', () => {
+test('Caddy starts with the box if user data configures it, and survives box restarts', () => {
   expect(first(roleUnit('box'), 'Wants')).toContain(CADDY);
   expect(readUnit(CADDY).has('WantedBy')).toBe(false);
   expect(first(CADDY, 'ConditionPathExists')).toBe(first(CADDY, 'EnvironmentFile'));
   expect([first(CADDY, 'Restart'), first(CADDY, 'StartLimitIntervalSec')]).toEqual(['always', '0']);
 });
 
-test('certificates and their keys are on the volume, where nobody else reads them', () => {
+test('Caddy stores certificates and keys in a private directory on the volume', () => {
   expect(first(CADDY, 'Requires')).toBe('picl-idp-attach.service');
   expect(first(CADDY, 'After')).toContain('picl-idp-attach.service');
   expect(first(CADDY, 'Environment')).toContain('XDG_DATA_HOME=/var/lib/picl-idp ');
   expect([first(CADDY, 'StateDirectory'), first(CADDY, 'StateDirectoryMode')]).toEqual(['picl-idp/caddy', '0700']);
 });
 
-test('the box and HTTPS own a folder of the volume each, and neither owns all of it', () =>
+test('the box and Caddy each own a separate directory on the volume', () =>
   expect([roleUnit('box'), CADDY].map((unit) => first(unit, 'StateDirectory'))).toEqual([
     'picl-idp/box',
     'picl-idp/caddy',
   ]));
 
-test('HTTPS may listen at the ports below 1024 and has no other right, and cannot ask for the machine’s credentials', () => {
+test('Caddy can only bind privileged ports and cannot reach the instance metadata service', () => {
   expect(first(CADDY, 'AmbientCapabilities')).toBe('CAP_NET_BIND_SERVICE');
   expect(first(CADDY, 'CapabilityBoundingSet')).toBe('CAP_NET_BIND_SERVICE');
   expect(first(CADDY, 'IPAddressDeny')).toBe('169.254.169.254');
   expect(first(CADDY, 'User')).toBe('picl-idp-caddy');
 });
 
-test('whoever needs a volume of its own starts after it is there', () =>
+test('units that need a volume start after it is attached', () =>
   expect(first('picl-idp-attach.service', 'Before')).toBe(
     'picl-idp-box.service picl-idp-caddy.service picl-idp-cassandra.service picl-idp-log-router.service picl-idp-ring-identity.service',
   ));
 
-describe('a ring node', () => {
-  test('takes its volume, then its address, then writes its configuration, and only then begins Cassandra', () => {
+describe('a Cassandra node', () => {
+  test('attaches its volume and address, then renders its configuration, then starts Cassandra', () => {
     const identity = 'picl-idp-ring-identity.service';
     for (const setting of ['Requires', 'After']) {
       expect(first(identity, setting)).toContain('picl-idp-attach.service');
@@ -181,7 +181,7 @@ describe('a ring node', () => {
     expect(first(CASSANDRA, 'ExecStart')).toBe('/usr/bin/java @/etc/cassandra/java-arguments');
   });
 
-  test('says whether it is well also when Cassandra is not there, which it begins and never takes along', () => {
+  test('has a health service that starts Cassandra but runs and stops independently of it', () => {
     expect(first(RING_NODE, 'Wants')).toBe(CASSANDRA);
     expect(first(RING_NODE, 'Requires')).toBe('picl-idp-ring-identity.service');
     expect(readUnit(RING_NODE).has('PartOf')).toBe(false);
@@ -189,14 +189,14 @@ describe('a ring node', () => {
     expect(first(RING_NODE, 'WantedBy')).toBe('multi-user.target');
   });
 
-  test('stays stopped when an operator stopped it, has the time to drain, and keeps rows off the swap', () => {
+  test('stays stopped after a manual stop, has time to drain, and never swaps', () => {
     expect([first(CASSANDRA, 'Restart'), first(CASSANDRA, 'SuccessExitStatus')]).toEqual(['on-failure', '143']);
     expect(readUnit(CASSANDRA).has('WantedBy')).toBe(false);
     expect(Number(first(CASSANDRA, 'TimeoutStopSec'))).toBeGreaterThanOrEqual(120);
     expect(first(CASSANDRA, 'MemorySwapMax')).toBe('0');
   });
 
-  test('keeps its routes from the moment that it has its address', () => {
+  test('maintains its routes once its address is attached', () => {
     expect(first('picl-idp-ring-identity.service', 'Wants')).toContain(ROUTES);
     expect([first(ROUTES, 'After'), first(ROUTES, 'Restart')]).toEqual(['picl-idp-ring-identity.service', 'always']);
   });
@@ -208,7 +208,7 @@ describe('a ring node', () => {
   });
 });
 
-test('users and groups that units name are made from what lies beside them', async () => {
+test('sysusers.conf creates exactly the users and groups that the units use', async () => {
   const declared = [...readFileSync(join(UNITS_FOLDER, 'picl-idp.sysusers.conf'), 'utf8').matchAll(/^u (\S+)/gm)];
   const named = serviceNames().flatMap((name) =>
     ['User', 'Group', 'SupplementaryGroups'].flatMap((setting) => readUnit(name).get(setting) ?? []),

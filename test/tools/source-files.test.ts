@@ -1,4 +1,4 @@
-/** What belongs to a release, and what only lies between its sources. */
+/** Tests which files count as release sources. */
 
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,13 +19,13 @@ test.each([
     'log.ts.bak',
   ],
   ...['4913', 'Thumbs.db', 'log.ts___jb_tmp___', 'log.LOCAL.4711.ts'],
-])('%s is none of ours', (name) => expect(isSourceName(`app/platform/${name}`)).toBe(false));
+])('%s is ignored', (name) => expect(isSourceName(`app/platform/${name}`)).toBe(false));
 
 test.each(['log.ts', 'picl-idp.caddyfile', 'style.css', 'swap.ts', 'tmp.ts'])('%s is a source', (name) =>
   expect(isSourceName(name)).toBe(true),
 );
 
-test('links that lead nowhere and hidden folders are passed over, and a file that git does not know is not', () => {
+test('skips dangling symlinks and hidden directories but includes untracked files', () => {
   const root = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
   mkdirSync(join(root, 'app/.idea'), { recursive: true });
   mkdirSync(join(root, 'app/box'));

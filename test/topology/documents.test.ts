@@ -1,4 +1,4 @@
-/** What documentation says of the topology is what the templates have, and no more than what is allowed. */
+/** Tests that the generated docs match the templates, and that the network flows match an allowlist. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
@@ -11,7 +11,7 @@ import { resourceIn, withChangedStack } from './support/changed.ts';
 const stacks = sharedStacks();
 const FILES = ['docs/deploy-policy.json', 'docs/flow-matrix.md', 'docs/permissions.md', 'docs/topology.svg'];
 
-/** Who may open a connection to whom in every two-region environment: written by hand, and by nobody else. */
+/** The flows allowed in every two-region environment. Maintained manually: never generate this list. */
 const ALLOWED = [
   'internet -> webhead balancer 443',
   'internet -> webhead balancer 80',
@@ -82,11 +82,11 @@ describe('the flow matrix', () => {
     ['prod', [...ALLOWED, ...ALLOWED_IN_PROD]],
     ['loadtest', [...ALLOWED, ...ALLOWED_IN_LOADTEST]],
     ['dev', ALLOWED_IN_DEV],
-  ])('of %s is what is allowed, all of it and nothing else', (environment, allowed) =>
+  ])('of %s matches the allowlist exactly', (environment, allowed) =>
     expect(flowsOf(sharedTopology(environment))).toEqual([...allowed].sort()),
   );
 
-  test('says where a flow crosses regions', () => {
+  test('shows which flows cross regions', () => {
     const places = new Map(
       matrixRows(sharedTopology('prod')).map(({ from, to, where }) => [`${from} -> ${to}`, where]),
     );
@@ -95,7 +95,7 @@ describe('the flow matrix', () => {
     expect(places.get('webhead machines -> ring nodes')).toBe('us-east-1, us-west-2');
   });
 
-  test('a rule that lets more through is in it at once', () => {
+  test('shows a widened security group rule', () => {
     const wide = withChangedStack(stacksOf(stacks, 'prod'), 'prod-us-east-1-services', (template) => {
       for (const type of ['AWS::EC2::SecurityGroupEgress', 'AWS::EC2::SecurityGroupIngress']) {
         Object.assign(resourceIn(template, type, 'WebheadMachinesToRing').Properties, { ToPort: 9043 });
@@ -105,7 +105,7 @@ describe('the flow matrix', () => {
   });
 });
 
-describe('the written documents', () => {
+describe('the generated documents', () => {
   let documents: ReturnType<typeof writtenDocuments> | undefined;
   const fixtureDocuments = () => (documents ??= writtenDocuments(stacks));
 
@@ -116,13 +116,13 @@ describe('the written documents', () => {
     }
   });
 
-  test('are the same bytes when written again', async () => {
+  test('are deterministic', async () => {
     const written = await fixtureDocuments();
     expect(Object.keys(written).sort()).toEqual(FILES);
     expect(await writtenDocuments(stacks)).toEqual(written);
   });
 
-  test('can be written for a single environment, with a picture only if it has two regions', async () => {
+  test('can be generated for a single environment, with a diagram only if it has two regions', async () => {
     const box = await writtenDocuments(stacksOf(stacks, 'dev'));
     expect(Object.keys(box).sort()).toEqual(FILES.filter((file) => file !== 'docs/topology.svg'));
     expect(box['docs/flow-matrix.md']?.match(/^## .*/gm)).toEqual(['## dev']);
@@ -131,13 +131,13 @@ describe('the written documents', () => {
     expect(regions['docs/flow-matrix.md']?.match(/^## .*/gm)).toEqual(['## loadtest at a glance', '## loadtest']);
   });
 
-  test('permissions are told without any one environment, region, account, node or release', async () => {
+  test('list permissions without specific regions, accounts, nodes or release hashes', async () => {
     const { 'docs/permissions.md': page = '' } = await fixtureDocuments();
     expect(page.length).toBeGreaterThan(1000);
     expect(page).not.toMatch(/\d{12}|us-(east|west)-\d|ring-\d|[0-9a-f]{64}/);
   });
 
-  test('only a keysigner’s role is told to read the key sets, and only a dbwriter’s the keyring', async () => {
+  test('show that only keysigners can read the key sets and only dbwriters the keyring', async () => {
     const { 'docs/permissions.md': page = '' } = await fixtureDocuments();
     const readersOf = (secret: string) =>
       page
@@ -150,7 +150,7 @@ describe('the written documents', () => {
     expect(readersOf('ring-authority/nodes')).toEqual([]);
   });
 
-  test('the picture names every region, cluster and ring node, and says that keysigners have no route to the internet', async () => {
+  test('include a diagram of all regions, services and Cassandra nodes that marks keysigners as isolated', async () => {
     const { 'docs/topology.svg': picture = '' } = await fixtureDocuments();
     const words = [...picture.matchAll(/<text[^>]*>([^<]*)<\/text>/g)].map(([, text]) => text);
     const wanted = [
@@ -160,7 +160,7 @@ describe('the written documents', () => {
       'webhead',
       'dbwriter',
       'log routers',
-      'search',
+      'OpenSearch',
       'witness: claims only',
     ];
     const nodes = ['ring-1', 'ring-2', 'ring-3', 'ring-4', 'ring-5', 'ring-6', 'ring-7'];

@@ -1,4 +1,4 @@
-/** By which way machines reach the services of AWS that their policies let them call: endpoints, NAT or the internet itself. */
+/** Tests that instances have a network path to every AWS service that their IAM policies allow. */
 
 import { describe, expect, test } from '@jest/globals';
 import { ENDPOINTS, type EndpointRow } from '../../lib/network/endpoints.ts';
@@ -18,7 +18,7 @@ const topologies = ENVIRONMENTS.map(sharedTopology);
 interface Call {
   readonly machines: Machines;
   readonly service: string;
-  /** The endpoint of the service in the machines' network. */
+  /** The service's endpoint in the instances' VPC, if any. */
   readonly endpoint: Endpoint | undefined;
 }
 
@@ -35,7 +35,7 @@ const callsOf = (topology: Topology): readonly Call[] =>
 const words = ({ machines, service }: Call) => `${machines.role} calls ${service}`;
 const unique = (all: readonly string[]) => [...new Set(all)].sort();
 
-/** Calls of machines without a way to the internet, for which no endpoint of their network is there. */
+/** Lists calls from isolated subnets that have no usable VPC endpoint. */
 const withoutWay = (topology: Topology) =>
   unique(
     callsOf(topology)
@@ -48,7 +48,10 @@ const withoutWay = (topology: Topology) =>
       .map(words),
   );
 
-/** An interface endpoint takes the service's name over for its whole network: whoever calls it must be let in there. */
+/**
+ * Lists calls that security groups block. An interface endpoint overrides the service's DNS name for the whole VPC, so
+ * every caller needs access to it.
+ */
 const shutOut = (topology: Topology) =>
   unique(
     callsOf(topology)
@@ -96,29 +99,28 @@ const forNobody = (topology: Topology) => {
 describe.each(ENVIRONMENTS)('in %s', (environment) => {
   const topology = sharedTopology(environment);
 
-  test('each service that machines without a way to the internet call has an endpoint in their network', () =>
+  test('every service called from an isolated subnet has a VPC endpoint', () =>
     expect(withoutWay(topology)).toEqual([]));
 
-  test('whoever calls a service that has an endpoint in the network is let in there', () =>
-    expect(shutOut(topology)).toEqual([]));
+  test('security groups let every caller reach the VPC endpoint', () => expect(shutOut(topology)).toEqual([]));
 
-  test('each call through an endpoint is a row of the table', () =>
+  test('every call through an endpoint is listed in ENDPOINTS', () =>
     expect(withoutRow(topology, ENDPOINTS)).toEqual([]));
 
-  test('no endpoint is there for nobody', () => expect(forNobody(topology)).toEqual([]));
+  test('no VPC endpoint is unused', () => expect(forNobody(topology)).toEqual([]));
 });
 
-test('no role stands in a row of the table without such a call', () =>
+test('ENDPOINTS lists no role that does not call the service', () =>
   expect(unusedRows(topologies, ENDPOINTS)).toEqual([]));
 
-test('a machine that bakes an image is let in at each endpoint of the network in which it stands', () => {
+test('Image Builder instances can reach the VPC endpoints that they need', () => {
   const loadtest = sharedTopology('loadtest');
   const baking = resourcesOf(loadtest.stacks, 'AWS::ImageBuilder::InfrastructureConfiguration');
   const shut = baking.flatMap((place) => {
     const profile = loadtest.values.target(place.resource.Properties?.['InstanceProfileName'], place.stack);
     const iamRole = profile === undefined ? undefined : roleOfProfile(profile, loadtest.values);
     const role = loadtest.roles.find(({ key }) => iamRole !== undefined && key === keyOf(iamRole));
-    if (role === undefined) throw new RangeError(`${keyOf(place)} has no role of ours`);
+    if (role === undefined) throw new RangeError(`${keyOf(place)} has no IAM role in these stacks`);
     const group = loadtest.groups.find(({ bearers }) => bearers.some((bearer) => keyOf(bearer) === keyOf(place)));
     const network = group?.subnets[0]?.network;
     return loadtest.networks.endpoints
@@ -140,12 +142,12 @@ test('a machine that bakes an image is let in at each endpoint of the network in
   expect(shut).toEqual([]);
 });
 
-describe('the questions can be answered with no', () => {
+describe('the checks detect', () => {
   const prod = stacksOf(sharedStacks(), 'prod');
   const NETWORK = 'prod-us-east-1-network';
   const SERVICES = 'prod-us-east-1-services';
 
-  test('without its endpoint a keysigner cannot read its secrets', () => {
+  test('a missing Secrets Manager endpoint', () => {
     const bare = withChangedStack(prod, NETWORK, (template) => {
       resourceIn(template, 'AWS::EC2::VPCEndpoint', '.secretsmanager').Properties['ServiceName'] =
         'com.amazonaws.us-east-1.sts';
@@ -155,7 +157,7 @@ describe('the questions can be answered with no', () => {
     expect(forNobody(bare)).toHaveLength(1);
   });
 
-  test('a role that is given a new call needs a row, and a way', () => {
+  test('a new permission without an endpoint or an ENDPOINTS entry', () => {
     const curious = withChangedStack(prod, SERVICES, (template) => {
       const [policy] = resourceIn(template, 'AWS::IAM::Role', 'keysigner machines').Properties['Policies'] as [
         { PolicyDocument: { Statement: { Action: string[] }[] } },
@@ -166,7 +168,7 @@ describe('the questions can be answered with no', () => {
     expect(withoutRow(curious, ENDPOINTS)).toEqual(['keysigner calls ssm']);
   });
 
-  test('a webhead without the rule towards the endpoints is shut out, though it could go by NAT', () => {
+  test('a missing security group rule from webheads to the endpoints, even with a NAT gateway', () => {
     const shut = withChangedStack(prod, SERVICES, (template) => {
       for (const [id, { Type: type }] of Object.entries(template.Resources)) {
         if (type === 'AWS::EC2::SecurityGroupIngress' && id.startsWith('WebheadMachinesToEndpoints'))
@@ -176,7 +178,7 @@ describe('the questions can be answered with no', () => {
     expect(shutOut(shut)).toEqual(['webhead calls secretsmanager', 'webhead calls ssm', 'webhead calls ssmmessages']);
   });
 
-  test('a role in a row whose calls it does not make is told', () =>
+  test('an unused role in ENDPOINTS', () =>
     expect(
       unusedRows(
         topologies,

@@ -1,4 +1,4 @@
-/** What no template of ours ever holds. */
+/** Tests that no template contains floating versions, custom resources, secret values or overly broad policies. */
 
 import { describe, expect, test } from '@jest/globals';
 import {
@@ -17,7 +17,7 @@ import { changedStacks, type Draft, resourceIn } from './support/changed.ts';
 
 const all = sharedStacks();
 
-/** Every text of a template with the path to it. */
+/** Yields every string in a template with its path. */
 function* textsIn(value: TemplateValue | undefined, path = ''): Generator<readonly [string, string]> {
   if (typeof value === 'string') yield [path, value];
   else if (Array.isArray(value))
@@ -32,7 +32,10 @@ const texts = (stacks: readonly AssembledStack[], wanted: RegExp) =>
       .map(([path]) => path),
   );
 
-/** A word of images, versions and parameters that move without a change of ours. A launch template's own latest version is a number of ours. */
+/**
+ * Finds floating references such as `latest`. A launch template's `LatestVersionNumber` is allowed, because only a
+ * deploy changes it.
+ */
 const moving = (stacks: readonly AssembledStack[]) =>
   texts(stacks, /latest|\$LATEST|\$Default/i).filter((path) => !path.endsWith('/Version/Fn::GetAtt/1'));
 const ofTypes = (stacks: readonly AssembledStack[], type: RegExp) =>
@@ -75,21 +78,21 @@ const openRoles = (stacks: readonly AssembledStack[]) =>
 describe.each([
   ['the fixture environments', all],
   ['regions/ (on failure, change the listed resources in lib/ or the values that they get)', projectStacks()],
-])('of %s', (_, stacks) => {
-  test('no image, version or parameter moves by itself', () => expect(moving(stacks)).toEqual([]));
+])('in %s', (_, stacks) => {
+  test('every image, version and parameter is pinned', () => expect(moving(stacks)).toEqual([]));
 
-  test('no custom resource and no Lambda', () =>
+  test('there are no custom resources or Lambda functions', () =>
     expect(
       ofTypes(stacks, /^(Custom::|AWS::CloudFormation::(CustomResource|Macro)|AWS::Lambda::|AWS::Serverless)/),
     ).toEqual([]));
 
-  test('no secret value', () => expect(secretValues(stacks)).toEqual([]));
+  test('templates contain no secret values', () => expect(secretValues(stacks)).toEqual([]));
 
-  test('no policy is for everybody, but for denials', () => expect(openPolicies(stacks)).toEqual([]));
+  test('only Deny statements have an unrestricted wildcard principal', () => expect(openPolicies(stacks)).toEqual([]));
 
-  test('no role may do everything of a service', () => expect(openRoles(stacks)).toEqual([]));
+  test('no role has a service-wide wildcard action', () => expect(openRoles(stacks)).toEqual([]));
 
-  test('no key pair is made, and no user of IAM', () =>
+  test('there are no EC2 key pairs or IAM users', () =>
     expect(ofTypes(stacks, /^AWS::(EC2::KeyPair|IAM::(User|AccessKey|Group))$/)).toEqual([]));
 });
 
@@ -101,7 +104,7 @@ describe('images', () => {
     expect(machines.filter(({ imageId }) => !/^ami-[0-9a-f]{8,17}$/.test(imageId))).toEqual([]);
   });
 
-  test('in dev and loadtest every image is named by the hash of what is in it', () => {
+  test('in dev and loadtest every image is referenced by its content hash', () => {
     const named = [...sharedTopology('dev').machines, ...sharedTopology('loadtest').machines].map(
       ({ imageId }) => imageId,
     );
@@ -109,14 +112,14 @@ describe('images', () => {
     expect(named.filter((id) => !/^resolve:ssm:\/[a-z/-]+\/[0-9a-f]{64}$/.test(id))).toEqual([]);
   });
 
-  test('a ring node in prod names its image itself, and none of them is a service image', () => {
+  test('in prod no Cassandra node uses a service image', () => {
     const services = recorded.service.flatMap(({ amis }) => Object.values(amis));
     const ring = machines.filter(({ role }) => role === 'ring-node').map(({ imageId }) => imageId);
     expect(ring).toHaveLength(7);
     expect(ring.filter((id) => services.includes(id))).toEqual([]);
   });
 
-  test('another release changes nothing in prod, whose images are recorded, and every image that a deploy bakes', () => {
+  test('a new release changes deploy-baked images but not prod, which uses recorded images', () => {
     const other = sharedStacks(OTHER_RELEASE);
     const changed = all.filter(({ name, template }) => {
       const after = other.find((stack) => stack.name === name)?.template;
@@ -127,10 +130,10 @@ describe('images', () => {
   });
 });
 
-describe('the questions can be answered with no', () => {
+describe('the checks detect', () => {
   const changed = (name: string, change: (template: Draft) => void) => changedStacks(all, name, change);
 
-  test('a moving image is seen', () =>
+  test('an unpinned image', () =>
     expect(
       moving(
         changed('prod-us-east-1-services', (template) => {
@@ -142,7 +145,7 @@ describe('the questions can be answered with no', () => {
       ),
     ).toEqual([expect.stringMatching(/ImageId$/)]));
 
-  test('a value in a secret is seen', () =>
+  test('a secret with a value', () =>
     expect(
       secretValues(
         changed('prod-us-east-1-secrets', (template) => {
@@ -152,7 +155,7 @@ describe('the questions can be answered with no', () => {
       ),
     ).toHaveLength(1));
 
-  test('a key that everybody may use is seen, and a queue that denies everybody something is not', () => {
+  test('a KMS key policy that allows any principal, while ignoring Deny statements', () => {
     const open = changed('prod-us-east-1-data', (template) => {
       const { KeyPolicy: policy } = resourceIn(template, 'AWS::KMS::Key', 'disks and backups').Properties as {
         KeyPolicy: { Statement: { Principal: unknown }[] };
@@ -163,7 +166,7 @@ describe('the questions can be answered with no', () => {
     expect(openPolicies(stacksOf(open, 'prod'))).toEqual([expect.stringMatching(/^prod-us-east-1-data\/RingKey/)]);
   });
 
-  test('a Lambda is seen', () =>
+  test('a Lambda function', () =>
     expect(
       ofTypes(
         changed('prod-us-east-1-edge', (template) => {

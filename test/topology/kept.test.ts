@@ -1,11 +1,13 @@
-/** What outlives the stack that made it: in prod everything that holds data, elsewhere nothing that would be paid for. */
+/**
+ * Tests retention policies: prod retains every stateful resource, and other environments leave nothing billable behind.
+ */
 
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, resourcesOf, type StackResource, stacksOf } from '../../operator/assembly.ts';
 import { sharedStacks } from './support/assembly.ts';
 import { changedStacks, resourceIn } from './support/changed.ts';
 
-/** Types of resources that hold what cannot be made again, or, as an interface, an address that the ring knows for life. */
+/** Resource types that hold irreplaceable data, or a Cassandra node's permanent IP address. */
 const STATEFUL = [
   'AWS::Backup::BackupVault',
   'AWS::DynamoDB::Table',
@@ -19,7 +21,7 @@ const STATEFUL = [
   'AWS::SecretsManager::Secret',
 ];
 
-/** Keys of what is itself kept for days only, and goes with its stack. */
+/** KMS keys for short-lived logs, which are deleted with their stack. */
 const OF_DAYS = /^FirewallLogKey/;
 
 const all = sharedStacks();
@@ -38,12 +40,11 @@ const countsByType = (stacks: readonly AssembledStack[]) =>
 describe('in prod', () => {
   const prod = stacksOf(all, 'prod');
 
-  test('every resource that holds data outlives its stack', () => expect(lostWithStack(prod)).toEqual([]));
+  test('every stateful resource is retained on deletion', () => expect(lostWithStack(prod)).toEqual([]));
 
-  test('every resource that holds data is left alone when a change replaces it', () =>
-    expect(lostWhenReplaced(prod)).toEqual([]));
+  test('every stateful resource is retained on replacement', () => expect(lostWhenReplaced(prod)).toEqual([]));
 
-  test('these are seven ring nodes’ volumes and addresses, four routers’ volumes, and what is there once', () =>
+  test('the stateful resources are those of seven Cassandra nodes and four log routers, plus the shared ones', () =>
     expect(countsByType(prod)).toEqual({
       'AWS::Backup::BackupVault': 2,
       'AWS::EC2::NetworkInterface': 7,
@@ -54,10 +55,10 @@ describe('in prod', () => {
       'AWS::SecretsManager::Secret': 24,
     }));
 
-  test('every stack refuses to be deleted', () =>
+  test('every stack has termination protection', () =>
     expect(prod.filter(({ terminationProtection }) => !terminationProtection).map(({ name }) => name)).toEqual([]));
 
-  test('every ring volume of a serving region is backed up by its tag, into a locked vault', () => {
+  test('every Cassandra volume in a serving region is tagged for backup to a locked vault', () => {
     const vaults = resourcesOf(prod, 'AWS::Backup::BackupVault').map(
       ({ resource }) => resource.Properties?.['LockConfiguration'],
     );
@@ -75,22 +76,21 @@ describe('in prod', () => {
 describe.each(['dev', 'loadtest'])('in %s', (environment) => {
   const stacks = stacksOf(all, environment);
 
-  test('nothing outlives its stack', () =>
+  test('no resource is retained on deletion', () =>
     expect(names(resourcesOf(stacks).filter(({ resource }) => resource.DeletionPolicy?.startsWith('Retain')))).toEqual(
       [],
     ));
 
-  test('nothing that holds data is traded for an empty one by a change', () =>
-    expect(lostWhenReplaced(stacks)).toEqual([]));
+  test('every stateful resource is retained on replacement', () => expect(lostWhenReplaced(stacks)).toEqual([]));
 
   test('every stack can be deleted', () =>
     expect(stacks.filter(({ terminationProtection }) => terminationProtection)).toEqual([]));
 
-  test('no bucket and no vault would refuse to go with what is in it', () =>
+  test('there is no bucket or backup vault whose contents would block deletion', () =>
     expect(resourcesOf(stacks, 'AWS::S3::Bucket', 'AWS::Backup::BackupVault')).toEqual([]));
 });
 
-test('a volume that would go with its stack is seen', () => {
+test('the check detects a volume that would be deleted with its stack', () => {
   const careless = changedStacks(all, 'prod-us-west-2-data', (template) => {
     resourceIn(template, 'AWS::EC2::Volume', '"prod ring-5"').DeletionPolicy = 'Delete';
   });

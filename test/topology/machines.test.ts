@@ -1,4 +1,4 @@
-/** Machines: what they are told, what they may read, how they start, and what has them replaced. */
+/** Tests the instances' settings, secret access, startup and replacement triggers. */
 
 import { describe, expect, test } from '@jest/globals';
 import { readBoxConfig } from '../../app/box/config.ts';
@@ -26,7 +26,7 @@ const ENVIRONMENTS = ['dev', 'loadtest', 'prod'];
 const prodStacks = stacksOf(sharedStacks(), 'prod');
 const SERVICES = 'prod-us-east-1-services';
 
-/** Each file's reader, and the prefix of what it reads. A generator has no settings; Caddy is not ours, and reads one. */
+/** The parser and variable prefix of each settings file. Load generators have no settings, and Caddy reads one. */
 const READERS: Readonly<
   Record<string, { readonly prefix: string; readonly read: (settings: Environment) => unknown }>
 > = {
@@ -43,26 +43,26 @@ const READERS: Readonly<
   webhead: { prefix: 'WEBHEAD_', read: readWebheadConfig },
 };
 
-/** What AWS's own library reads beside our settings. */
+/** Variables that the AWS SDK reads. */
 const BESIDE = ['AWS_REGION'];
 
-/** Faults of settings files, by machines: unknown files and variables, and whatever a role refuses. */
+/** Lists unknown settings files, unknown variables and validation errors. */
 const settingFaults = ({ machines }: Topology) =>
   machines.flatMap(({ key, userData: { files } }) =>
     Object.entries(files).flatMap(([file, settings]) => {
       const reader = READERS[file];
-      if (reader === undefined) return [`${key}: nobody reads ${file}`];
+      if (reader === undefined) return [`${key}: unknown settings file ${file}`];
       const strangers = Object.keys(settings).filter(
         (name) => !name.startsWith(reader.prefix) && !BESIDE.includes(name),
       );
       return [
-        ...strangers.map((name) => `${key}: nobody reads ${name}`),
+        ...strangers.map((name) => `${key}: unknown variable ${name}`),
         ...refusal(() => reader.read(deployed(settings)), key),
       ];
     }),
   );
 
-/** Settings after a deploy, in which a NAT gateway's address has replaced each reference to it. */
+/** Simulates a deploy by replacing references to NAT gateway addresses with an IP address. */
 const deployed = (settings: Readonly<Record<string, string>>) =>
   Object.fromEntries(
     Object.entries(settings).map(([name, value]) => [name, value.replace(/<[^>]+Nat\w+PublicIp\w+>/g, '192.0.2.1')]),
@@ -77,13 +77,16 @@ const refusal = (read: () => unknown, key: string) => {
   }
 };
 
-/** Names of secrets in the settings of machines. */
+/** Lists the secrets that the instances' settings refer to. */
 const secretsTold = ({ userData: { files } }: Machines) =>
   Object.values(files)
     .flatMap((settings) => Object.values(settings))
     .flatMap((value) => /^secretsmanager:(.+)$/.exec(value)?.[1] ?? []);
 
-/** Rights come with a template, and programs with an image: an older release has none that reads the certificates of the logs. */
+/**
+ * Permissions come from the template but programs from the AMI, so an older release may lack the program that reads a
+ * log certificate.
+ */
 const isOfAbsentProgram = (secret: string, { userData: { units } }: Machines) =>
   /\/log-[a-z]+$/.test(secret) && !units.includes(`picl-idp-${secret.split('/').at(-1)}.service`);
 
@@ -102,7 +105,7 @@ const regionsOfSecret = ({ stacks }: Topology, name: string) =>
       ...items(resource.Properties?.['ReplicaRegions']).map((one) => String(members(one)['Region'])),
     ]);
 
-/** Groups that would replace machines when something other than the machine itself is unwell. */
+/** Lists groups whose health check would replace instances when only a dependency is down. */
 const replacedFor = ({ machines, targetGroups }: Topology) =>
   machines
     .filter(({ healthCheckType }) => healthCheckType !== 'EC2')
@@ -125,7 +128,7 @@ const alarmActions = ({ stacks, values }: Topology) =>
 const disksOf = ({ launchData }: Machines) =>
   items(launchData['BlockDeviceMappings']).map((mapping) => members(members(mapping)['Ebs']));
 
-/** Machines and disks that bear no tag of their environment: `doctor` would count them as somebody else's. */
+/** Lists instances and volumes without the environment tag, which `doctor` would count as outside the environment. */
 const strangersTo = (environment: string, { machines }: Topology) =>
   machines.flatMap(({ key, launchData }) =>
     ['instance', 'volume'].flatMap((type) => {
@@ -144,10 +147,9 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
   const topology = sharedTopology(environment);
   const { machines, stacks } = topology;
 
-  test('every machine’s settings are what its role reads, none unknown and none missing', () =>
-    expect(settingFaults(topology)).toEqual([]));
+  test("every instance's settings are valid for its role", () => expect(settingFaults(topology)).toEqual([]));
 
-  test('every machine starts its role and what its logs need, and no unit that the release in its image lacks', () => {
+  test('every instance starts its role and logging units, if its release has them', () => {
     const agents = environment === 'dev' ? [] : ['picl-idp-log-agent.service'];
     const wanted = ({ role, imageId }: Machines) => {
       const all = [...agents, 'picl-idp-log-cleaner.service', `picl-idp-${role}.service`];
@@ -162,7 +164,7 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
     expect(idle.filter(({ role }) => !['log-router', 'generator'].includes(role))).toEqual([]);
   });
 
-  test('every machine is told the file of its role, and its region with it', () => {
+  test("every instance has its role's settings file, including AWS_REGION", () => {
     const roles = machines.filter(({ userData }) => userData.role !== undefined);
     expect(roles.length).toBeGreaterThan(0);
     expect(roles.filter(({ role, userData, stack }) => userData.files[role]?.['AWS_REGION'] !== stack.region)).toEqual(
@@ -170,8 +172,8 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
     );
   });
 
-  test('the secrets that a machine is told are those that its role may read, no more and no fewer', () => {
-    // A generator is told by whoever runs a test.
+  test('every instance can read exactly the secrets in its settings', () => {
+    // Load generators are configured when a test is run.
     for (const machine of machines.filter(({ role }) => role !== 'generator')) {
       const isSeeded = environment === 'loadtest' && machine.role === 'dbwriter';
       const forSeeding = isSeeded ? ['picl-idp/loadtest/loadtest-key/private'] : [];
@@ -181,21 +183,21 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
     }
   });
 
-  test('each secret that a machine is told is declared, and lies in its region', () => {
+  test("every configured secret exists in the instance's region", () => {
     const missing = machines.flatMap((machine) =>
       secretsTold(machine).filter((name) => !regionsOfSecret(topology, name).includes(machine.stack.region)),
     );
     expect(missing).toEqual([]);
   });
 
-  test('with the store gone no machine is replaced: groups ask for nothing that a neighbour’s outage changes', () =>
+  test('health checks ignore dependencies, so a database outage replaces no instance', () =>
     expect(replacedFor(topology)).toEqual([]));
 
-  test('no alarm does anything but tell people', () =>
-    // In dev nothing rings.
+  test('alarms only send notifications', () =>
+    // dev has no alarm actions.
     expect([...new Set(alarmActions(topology))]).toEqual(environment === 'dev' ? [] : ['AWS::SNS::Topic']));
 
-  test('machines are added for load only', () => {
+  test('groups scale only on CPU utilization', () => {
     const policies = resourcesOf(stacks, 'AWS::AutoScaling::ScalingPolicy').map(({ resource }) =>
       JSON.stringify(resource.Properties?.['TargetTrackingConfiguration']),
     );
@@ -204,7 +206,7 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
     expect(resourcesOf(stacks, 'AWS::AutoScaling::LifecycleHook', 'AWS::AutoScaling::ScheduledAction')).toEqual([]);
   });
 
-  test('metadata is answered to signed requests of the machine itself only', () => {
+  test('instance metadata requires IMDSv2 with a hop limit of 1', () => {
     const expected = { HttpEndpoint: 'enabled', HttpTokens: 'required', HttpPutResponseHopLimit: 1 };
     for (const machine of machines) expect(metadataOf(machine)).toEqual(expected);
   });
@@ -216,22 +218,22 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
     expect([...disks, ...volumes].filter(({ Encrypted: encrypted }) => encrypted !== true)).toEqual([]);
   });
 
-  test('every machine and its disk bear the tag of their environment', () =>
+  test('every instance and root volume has the environment tag', () =>
     expect(strangersTo(environment, topology)).toEqual([]));
 
-  test('no machine has a key pair', () => {
+  test('no instance has a key pair', () => {
     expect(machines.length).toBeGreaterThan(0);
     expect(machines.filter(({ launchData }) => 'KeyName' in launchData).map(({ key }) => key)).toEqual([]);
   });
 
-  test('groups say how many machines there are at least and at most, and never how many there shall be', () => {
+  test('groups set a minimum and maximum size but no desired capacity', () => {
     for (const { resource, machinesMin, machinesMax } of machines) {
       expect(resource.Properties).not.toHaveProperty('DesiredCapacity');
       expect(machinesMin).toBeLessThanOrEqual(machinesMax);
     }
   });
 
-  test('a deploy rolls every group but those of ring nodes and generators, which operators raise', () => {
+  test('every group has an update policy, except the manually started Cassandra nodes and load generators', () => {
     const left = machines.filter(({ resource }) => resource.UpdatePolicy === undefined).map(({ role }) => role);
     const raised: Readonly<Record<string, readonly string[]>> = {
       dev: [],
@@ -243,7 +245,7 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
     expect(rolled.map(({ key }) => key)).toEqual([]);
   });
 
-  test('a ring group is one node in one zone, and starts empty', () => {
+  test('each Cassandra group has at most one instance in one zone, and starts empty', () => {
     const ring = machines.filter(({ role }) => role === 'ring-node');
     for (const { machinesMin, machinesMax, subnets } of ring) {
       expect({ machinesMin, machinesMax, zones: subnets.length }).toEqual({ machinesMin: 0, machinesMax: 1, zones: 1 });
@@ -251,39 +253,39 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
   });
 });
 
-test('OAuth clients that the data add are told to the box of an environment of one machine', () => {
+test('a single-instance environment passes its OAuth clients to the box', () => {
   const client = { id: '0123456789abcdef', name: 'My notes', redirectUri: 'https://notes.example/', scope: 'profile' };
   const { machines } = readTopology(stacksAfter({ 'dev.oauthClients': [client] }, 'dev'));
   const [box] = machines;
   expect(readBoxConfig(box?.userData.files['box'] ?? {}).BOX_OAUTH_CLIENTS).toEqual([client]);
 });
 
-describe('the questions can be answered with no', () => {
+describe('the checks', () => {
   const edited = (edit: (template: Draft) => void) => withChangedStack(prodStacks, SERVICES, edit);
   const retold = (from: string, to: string) =>
     edited((template) => retellMachine(template, 'prod keysigner', { from, to }));
 
-  test('a setting that is missing is named', () =>
+  test('detect a missing setting', () =>
     expect(settingFaults(retold('KEYSIGNER_PORT=8443\n', '')).join()).toContain('KEYSIGNER_PORT: is missing'));
 
-  test('a misspelt setting is named', () =>
+  test('detect a misspelled setting', () =>
     expect(settingFaults(retold('KEYSIGNER_DOMAIN', 'KEYSIGNER_DOMIAN')).join()).toContain(
       'KEYSIGNER_DOMIAN: is no setting, did you mean KEYSIGNER_DOMAIN?',
     ));
 
-  test('a variable that nobody reads is named', () =>
+  test('detect an unknown variable', () =>
     expect(settingFaults(retold('KEYSIGNER_DOMAIN', 'LD_PRELOAD=/tmp/a.so\nKEYSIGNER_DOMAIN')).join()).toContain(
-      'nobody reads LD_PRELOAD',
+      'unknown variable LD_PRELOAD',
     ));
 
-  test('a secret that the role may not read is told apart', () => {
+  test('detect a secret that the role cannot read', () => {
     const other = retold('prod/idp-key-set', 'prod/sealing-keyring');
     const keysigner = other.machines.find(({ key }) => key.startsWith('prod-us-east-1-services/Keysigner'));
     if (keysigner === undefined) throw new RangeError('prod has no keysigner');
     expect(secretsReadable(other, keysigner)).not.toEqual(expect.arrayContaining(secretsTold(keysigner)));
   });
 
-  test('a probe of the store in the way of replacement is seen', () => {
+  test('detect a health check that depends on the database', () => {
     const deep = edited((template) => {
       resourceIn(template, 'AWS::ElasticLoadBalancingV2::TargetGroup', 'WebheadBalancerTargets').Properties[
         'HealthCheckPath'
@@ -292,7 +294,7 @@ describe('the questions can be answered with no', () => {
     expect(replacedFor(deep)).toEqual(['webhead: /__heartbeat__']);
   });
 
-  test('a machine without the tag of its environment is seen', () => {
+  test('detect an instance without the environment tag', () => {
     const untagged = edited((template) => {
       const { LaunchTemplateData: data } = resourceIn(template, 'AWS::EC2::LaunchTemplate', 'prod webhead').Properties;
       const { TagSpecifications: specifications } = data as { TagSpecifications: { Tags: unknown[] }[] };
@@ -302,7 +304,7 @@ describe('the questions can be answered with no', () => {
     expect(strangersTo('prod', untagged)).toEqual([`${webhead?.key}: instance`, `${webhead?.key}: volume`]);
   });
 
-  test('an alarm that ends machines is seen', () => {
+  test('detect an alarm that terminates instances', () => {
     const ending = edited((template) => {
       const action = 'arn:aws:automate:us-east-1:ec2:terminate';
       template.Resources['Ending'] = { Type: 'AWS::CloudWatch::Alarm', Properties: { AlarmActions: [action] } };
@@ -310,7 +312,7 @@ describe('the questions can be answered with no', () => {
     expect(alarmActions(ending)).toContain('arn:aws:automate:us-east-1:ec2:terminate');
   });
 
-  test('user data is read as lines and, as older commits have it, as one text; what CloudFormation fills in is not', () => {
+  test('read user data as lines or as one string, but not with a Ref', () => {
     const lines = ['#!/bin/sh', 'set -eu', ''];
     expect(scriptOf({ 'Fn::Base64': { 'Fn::Join': ['\n', lines] } })).toBe('#!/bin/sh\nset -eu\n');
     expect(scriptOf({ 'Fn::Base64': '#!/bin/sh\nset -eu\n' })).toBe('#!/bin/sh\nset -eu\n');
@@ -318,7 +320,7 @@ describe('the questions can be answered with no', () => {
     expect(scriptOf(undefined)).toBeUndefined();
   });
 
-  test('user data that does anything else is refused', () => {
+  test('reject user data with other commands or without a role', () => {
     expect(() => readUserData('#!/bin/sh\ncurl https://example.org | sh\n')).toThrow(
       'user data: got "curl https://example.org | sh", allowed: settings files and one role',
     );

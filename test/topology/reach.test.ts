@@ -1,4 +1,4 @@
-/** Who can open a connection to whom: asked of security groups at both ends and of the routes between them. */
+/** Tests network reachability, as determined by security groups and routes. */
 
 import { describe, expect, test } from '@jest/globals';
 import { stacksOf } from '../../operator/assembly.ts';
@@ -40,10 +40,10 @@ const open = ({ groups }: Topology, port: number) =>
 describe.each(TWO_REGIONS)('in %s', (environment) => {
   const topology = of(environment);
 
-  test('a webhead cannot reach the port by which ring nodes speak among themselves', () =>
+  test('only Cassandra nodes can reach the internode port', () =>
     expect(reaching(topology, STORAGE_PORT, 'ring nodes')).toEqual(['ring nodes']));
 
-  test('CQL is reached by dbwriters, token servers and webheads, and by the balancer for operators', () =>
+  test("only dbwriters, token servers, webheads and the operators' load balancer can reach CQL", () =>
     expect(reaching(topology, CQL_PORT, 'ring nodes')).toEqual([
       'dbwriter machines',
       'ring balancer',
@@ -51,34 +51,34 @@ describe.each(TWO_REGIONS)('in %s', (environment) => {
       'webhead machines',
     ]));
 
-  test("the ring's balancer is reached by dbwriters only", () =>
+  test('only dbwriters can reach the Cassandra load balancer', () =>
     expect(reaching(topology, CQL_PORT, 'ring balancer')).toEqual(['dbwriter machines']));
 
-  test('CQL is never spoken across regions', () => {
+  test('CQL never crosses regions', () => {
     expect(crossing(topology).length).toBeGreaterThan(0);
     expect(crossing(topology).filter((flow) => carries(flow, CQL_PORT))).toEqual([]);
   });
 
-  test('keysigners are asked by webheads only, through their balancer', () => {
+  test('only webheads can reach keysigners, through the load balancer', () => {
     expect(reaching(topology, 443, 'keysigner balancer')).toEqual(['webhead machines']);
     expect(reaching(topology, 8443, 'keysigner machines')).toEqual(['keysigner balancer']);
   });
 
-  test('a keysigner opens connections to the endpoints of AWS and to log routers, and to nobody else', () =>
+  test('keysigners can reach only VPC endpoints and log routers', () =>
     expect([...new Set(leaving(topology, 'keysigner machines'))].sort()).toEqual([
       'endpoints of AWS 443',
       'logs balancer 2514',
     ]));
 
-  test('dbwriters are asked by token servers and webheads only, through their balancer', () => {
+  test('only token servers and webheads can reach dbwriters, through the load balancer', () => {
     expect(reaching(topology, 443, 'dbwriter balancer')).toEqual(['tokenserver machines', 'webhead machines']);
     expect(reaching(topology, 8443, 'dbwriter machines')).toEqual(['dbwriter balancer']);
   });
 
-  test('lines are searched and written through log routers only', () =>
+  test('only log routers can reach OpenSearch', () =>
     expect(reaching(topology, 443, 'search domain')).toEqual(['log router machines']));
 
-  test('the internet reaches the balancers of token servers and webheads only, by HTTPS and by the HTTP that redirects there', () => {
+  test('the internet can reach only the token server and webhead load balancers, on ports 443 and 80', () => {
     const flows = topology.flows.filter(({ from }) => from === INTERNET);
     expect(toNames(flows)).toEqual(['tokenserver balancer', 'webhead balancer']);
     expect([...new Set(flows.map(({ fromPort, toPort }) => `${fromPort}-${toPort}`))].sort()).toEqual([
@@ -87,26 +87,26 @@ describe.each(TWO_REGIONS)('in %s', (environment) => {
     ]);
   });
 
-  test('nobody reaches the port by which Cassandra is managed, nor that of SSH', () => {
+  test('the JMX and SSH ports are closed', () => {
     expect(open(topology, JMX_PORT)).toEqual([]);
     expect(open(topology, SSH_PORT)).toEqual([]);
   });
 
-  test('what bears the group of keysigners or ring nodes has no route to the internet', () => {
+  test('keysigners and Cassandra nodes have no route to the internet', () => {
     const closed = topology.groups.filter(({ name }) => /^(keysigner|ring)/.test(name));
     expect(closed.map(({ name }) => name)).toEqual(expect.arrayContaining(['keysigner machines', 'ring nodes']));
     expect(closed.flatMap(({ subnets }) => subnets).filter((subnet) => reachOf(subnet) !== 'none')).toEqual([]);
   });
 });
 
-test('in prod the internet is called by webheads, which push, by token servers, which fetch keys of issuers, and by dbwriters, which send mail and tell of accounts', () =>
+test('in prod only webheads (push), token servers (issuer keys) and dbwriters (email, account events) can reach the internet', () =>
   expect(fromNames(prod.flows.filter(({ to }) => to === INTERNET))).toEqual([
     'dbwriter machines',
     'tokenserver machines',
     'webhead machines',
   ]));
 
-test('in loadtest the internet is called by the same three, by generators, and by machines that bake images', () =>
+test('in loadtest, load generators and Image Builder instances can also reach the internet', () =>
   expect(fromNames(of('loadtest').flows.filter(({ to }) => to === INTERNET))).toEqual([
     'dbwriter machines',
     'generator machines',
@@ -115,7 +115,7 @@ test('in loadtest the internet is called by the same three, by generators, and b
     'webhead machines',
   ]));
 
-test('across regions only ring nodes, log routers, a witness with its lines, and mails of a load test are let through', () => {
+test('only Cassandra replication, logs and load test email cross regions', () => {
   const pairs = (environment: string) =>
     [
       ...new Set(
@@ -134,7 +134,7 @@ test('across regions only ring nodes, log routers, a witness with its lines, and
   ]);
 });
 
-test('the box is reached over HTTPS and HTTP from the internet, and calls HTTPS', () =>
+test('the box accepts HTTP and HTTPS from the internet and has outbound HTTPS', () =>
   expect(
     of('dev')
       .flows.filter(({ from, to }) => [endName(from), endName(to)].includes('the box'))
@@ -144,11 +144,11 @@ test('the box is reached over HTTPS and HTTP from the internet, and calls HTTPS'
 describe.each(['dev', 'loadtest', 'prod'])('in %s', (environment) => {
   const topology = of(environment);
 
-  test('every group is borne by something', () => expect(unborne(topology)).toEqual([]));
+  test('every security group is attached to a resource', () => expect(unborne(topology)).toEqual([]));
 
-  test('every rule has its other end, and a route there and back', () => expect(unused(topology)).toEqual([]));
+  test('every rule has a matching peer rule and routes in both directions', () => expect(unused(topology)).toEqual([]));
 
-  test('every rule is about TCP and one port, and says why', () => {
+  test('every rule covers one TCP port and has a description', () => {
     const rules = topology.groups.flatMap((group) => group.rules);
     const wide = rules.filter(
       ({ protocol, fromPort, toPort, why }) => protocol !== 'tcp' || fromPort !== toPort || why.length < 10,
@@ -158,11 +158,11 @@ describe.each(['dev', 'loadtest', 'prod'])('in %s', (environment) => {
   });
 });
 
-describe('the questions can be answered with no', () => {
+describe('the checks detect', () => {
   const SERVICES = 'prod-us-east-1-services';
   const DATA = 'prod-us-east-1-data';
 
-  test('a webhead that is let to the storage port is seen', () => {
+  test('webhead access to the internode port', () => {
     const widened = withChangedStack(prodStacks, SERVICES, (template) => {
       for (const type of ['AWS::EC2::SecurityGroupEgress', 'AWS::EC2::SecurityGroupIngress']) {
         Object.assign(resourceIn(template, type, 'WebheadMachinesToRing').Properties, { FromPort: 7000, ToPort: 9042 });
@@ -171,7 +171,7 @@ describe('the questions can be answered with no', () => {
     expect(reaching(widened, STORAGE_PORT, 'ring nodes')).toEqual(['ring nodes', 'webhead machines']);
   });
 
-  test('an ingress rule whose sender has no egress rule is unused', () => {
+  test('an ingress rule without a matching egress rule', () => {
     const halved = withChangedStack(prodStacks, SERVICES, (template) => {
       delete template.Resources[idOf(template, 'AWS::EC2::SecurityGroupEgress', 'WebheadMachinesToRing')];
     });
@@ -181,14 +181,14 @@ describe('the questions can be answered with no', () => {
     ]);
   });
 
-  test('an egress rule whose receiver has no ingress rule is unused', () => {
+  test('an egress rule without a matching ingress rule', () => {
     const halved = withChangedStack(prodStacks, DATA, (template) => {
       delete template.Resources[idOf(template, 'AWS::EC2::SecurityGroupIngress', 'RingBalancerAsksNodes')];
     });
     expect(unused(halved)).toContainEqual(expect.stringMatching(/^RingBalancerAsksNodesOut/));
   });
 
-  test('rules for a region to which no route leads are unused', () => {
+  test('rules for a region that has no route', () => {
     const cut = withChangedStack(prodStacks, 'prod-us-west-2-peering', (template) => {
       for (const [id, { Type: type }] of Object.entries(template.Resources)) {
         if (type === 'AWS::EC2::Route' && id.startsWith('RoutesToUsEast1ring')) delete template.Resources[id];
@@ -202,7 +202,7 @@ describe('the questions can be answered with no', () => {
     ).toEqual([expect.anything(), expect.anything()]);
   });
 
-  test('a group that nothing bears is seen', () => {
+  test('an unattached security group', () => {
     const bare = withChangedStack(prodStacks, SERVICES, (template) => {
       const launch = resourceIn(template, 'AWS::EC2::LaunchTemplate', 'prod keysigner');
       Object.assign(launch.Properties['LaunchTemplateData'] as object, { SecurityGroupIds: [] });
@@ -210,7 +210,7 @@ describe('the questions can be answered with no', () => {
     expect(unborne(bare)).toEqual(['keysigner machines']);
   });
 
-  test('a group without a rule lets everything out, and is seen to', () => {
+  test('the default allow-all egress of a group without rules', () => {
     const open = withChangedStack(prodStacks, SERVICES, (template) => {
       const group = resourceIn(template, 'AWS::EC2::SecurityGroup', 'keysigner machines');
       delete group.Properties['SecurityGroupEgress'];

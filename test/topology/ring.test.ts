@@ -1,4 +1,4 @@
-/** The ring: where its nodes stand, and which quorums are left when a part of it goes. */
+/** Tests the placement of Cassandra nodes, and which quorums survive each kind of outage. */
 
 import { describe, expect, test } from '@jest/globals';
 import { items, members, stacksOf } from '../../operator/assembly.ts';
@@ -26,7 +26,7 @@ describe.each([
 ] as const)('in %s', (_, topology) => {
   const nodes = readRing(topology);
 
-  test('every node is told the same seeds, which stand in three zones of each serving region', () => {
+  test('all nodes have the same seeds, spread over three zones of each serving region', () => {
     const [first] = nodes;
     expect(nodes.filter(({ seeds }) => seeds.join() !== first?.seeds.join())).toEqual([]);
     const seeds = nodes.filter(({ address }) => first?.seeds.includes(address));
@@ -38,7 +38,7 @@ describe.each([
     ]);
   });
 
-  test("a node's machine, volume and address stand in one zone, and its rack is that zone", () => {
+  test("a node's instance, volume and network interface share one zone, which is its rack", () => {
     expect(
       nodes.filter(({ zone, volumeZone, interfaceZone }) => zone !== volumeZone || zone !== interfaceZone),
     ).toEqual([]);
@@ -47,13 +47,13 @@ describe.each([
     expect(new Set(nodes.map(({ rack }) => rack)).size).toBe(racks.size);
   });
 
-  test('the address that a node is told is that of its interface, and no two nodes share one', () => {
+  test("each node's configured address is unique and matches its network interface", () => {
     const told = nodes.map(({ machines }) => machines.userData.files['ring-node']?.['RING_NODE_ADDRESS']);
     expect(nodes.map(({ address }) => address)).toEqual(told);
     expect(new Set(told).size).toBe(nodes.length);
   });
 
-  test('a machine looks for a volume and an address of its own name, and is tagged with it', () => {
+  test("each instance is tagged with its node's name", () => {
     const environment = topology.stacks[0]?.environment;
     for (const { name, machines } of nodes)
       expect(machineTag(machines, 'picl-idp:machine')).toBe(`${environment}/${name}`);
@@ -68,11 +68,15 @@ describe.each<[string, Loss, Record<string, unknown>]>([
   ['a region', { regions: ['us-east-1'] }, { 'us-west-2': ALL }],
   ['the other region', { regions: ['us-west-2'] }, { 'us-east-1': ALL }],
   ['a region and a zone of the other', { regions: ['us-east-1'], zones: ['us-west-2a'] }, { 'us-west-2': LOCAL }],
-  ['the link between both', { links: [['us-east-1', 'us-west-2']] }, { 'us-east-1': ALL, 'us-west-2': ALL }],
+  [
+    'the link between the serving regions',
+    { links: [['us-east-1', 'us-west-2']] },
+    { 'us-east-1': ALL, 'us-west-2': ALL },
+  ],
   ['the witness', { regions: ['us-east-2'] }, { 'us-east-1': ALL, 'us-west-2': ALL }],
   ['the witness and a region', { regions: ['us-east-2', 'us-west-2'] }, { 'us-east-1': LOCAL }],
   [
-    'the link between both, and one to the witness',
+    'the link between the serving regions and one link to the witness',
     {
       links: [
         ['us-east-1', 'us-west-2'],
@@ -81,8 +85,8 @@ describe.each<[string, Loss, Record<string, unknown>]>([
     },
     { 'us-east-1': ALL, 'us-west-2': LOCAL },
   ],
-])('in prod, with a witness, without %s', (_, loss, expected) => {
-  test('these quorums remain', () => expect(quorums(prod, loss)).toEqual(expected));
+])('in prod (with a witness), after losing %s', (_, loss, expected) => {
+  test('the expected quorums remain', () => expect(quorums(prod, loss)).toEqual(expected));
 });
 
 describe.each<[string, Loss, Record<string, unknown>]>([
@@ -95,15 +99,15 @@ describe.each<[string, Loss, Record<string, unknown>]>([
     { 'us-east-1': NOTHING, 'us-west-2': NOTHING },
   ],
   ['a region', { regions: ['us-east-1'] }, { 'us-west-2': LOCAL }],
-  ['the link between both', { links: [['us-west-2', 'us-east-1']] }, { 'us-east-1': LOCAL, 'us-west-2': LOCAL }],
-])('in loadtest, without a witness, without %s', (_, loss, expected) => {
-  test('these quorums remain', () => expect(quorums(loadtest, loss)).toEqual(expected));
+  ['the link between the regions', { links: [['us-west-2', 'us-east-1']] }, { 'us-east-1': LOCAL, 'us-west-2': LOCAL }],
+])('in loadtest (no witness), after losing %s', (_, loss, expected) => {
+  test('the expected quorums remain', () => expect(quorums(loadtest, loss)).toEqual(expected));
 });
 
-describe('the questions can be answered with no', () => {
+describe('the checks detect', () => {
   const DATA = 'prod-us-east-1-data';
 
-  test('two nodes in one rack lose the quorum with their zone', () => {
+  test('the quorum loss when two nodes share a failed zone', () => {
     const crowded = withChangedStack(prodStacks, DATA, (template) => {
       retellMachine(template, 'RING_NODE_NAME=ring-2"', { from: 'RACK=use1-az2', to: 'RACK=use1-az1' });
       const group = resourceIn(template, 'AWS::AutoScaling::AutoScalingGroup', '"prod ring-2"');
@@ -113,7 +117,7 @@ describe('the questions can be answered with no', () => {
     expect(quorums(crowded, { zones: ['us-east-1a'] })['us-east-1']).toEqual(CLAIMS);
   });
 
-  test('regions whose nodes cannot speak do not count for each other', () => {
+  test('blocked internode traffic between regions', () => {
     const deaf = withChangedStack(prodStacks, DATA, (template) => {
       for (const [id, { Type: type }] of Object.entries(template.Resources)) {
         if (type === 'AWS::EC2::SecurityGroupIngress' && /^RingUs(West|East)2ToNodes/.test(id))
@@ -123,24 +127,24 @@ describe('the questions can be answered with no', () => {
     expect(quorums(deaf, {})).toEqual({ 'us-east-1': LOCAL, 'us-west-2': ALL });
   });
 
-  test('a volume in another zone than its machine is seen', () => {
+  test('a volume in a different zone from its instance', () => {
     const torn = withChangedStack(prodStacks, DATA, (template) => {
       resourceIn(template, 'AWS::EC2::Volume', '"prod ring-3"').Properties['AvailabilityZone'] = 'us-east-1a';
     });
     expect(readRing(torn).filter(({ zone, volumeZone }) => zone !== volumeZone)).toHaveLength(1);
   });
 
-  test('two volumes of one name are refused, since a machine would find both', () =>
+  test('two volumes with the same tag', () =>
     expect(() =>
       readRing(
         withChangedStack(prodStacks, DATA, (template) => {
           template.Resources['Twin'] = resourceIn(template, 'AWS::EC2::Volume', '"prod ring-3"');
         }),
       ),
-    ).toThrow('ring-3 looks for picl-idp:volume=prod/ring-3, which 2 resources have; allowed: one'));
+    ).toThrow('ring-3: expected one resource tagged picl-idp:volume=prod/ring-3, found 2'));
 });
 
-/** The literal values of a resource's tag specifications, which machines are given. */
+/** Returns the literal value of an instance tag in the launch template. */
 function machineTag({ launchData }: Machines, key: string): string | undefined {
   const tags = items(launchData['TagSpecifications'])
     .map(members)

@@ -1,4 +1,4 @@
-/** Where packets find their way, between regions and out of them: asked of route tables, peering connections and subnets. */
+/** Tests cross-region and internet routing, as determined by route tables, peering connections and subnets. */
 
 import { describe, expect, test } from '@jest/globals';
 import { keyOf, stacksOf } from '../../operator/assembly.ts';
@@ -28,7 +28,7 @@ const peerRoutes = ({ networks }: Topology): readonly PeerRoute[] =>
       .map((route) => ({ subnet, route, peering: peeringOf(networks, route) })),
   );
 
-/** Subnets at the other side of a peering connection to which a route of this side leads. */
+/** Lists the subnets in the peer VPC that a route reaches. */
 const behind = ({ networks }: Topology, { subnet, route, peering }: PeerRoute) => {
   const there = peering?.sides.find((side) => side !== subnet.network);
   const isNear = peering?.sides.includes(subnet.network) === true;
@@ -51,7 +51,7 @@ const withoutWayBack = (topology: Topology) => {
     .map(({ subnet, route }) => label(subnet, route));
 };
 
-/** Routes between kinds of subnets of which neither calls the other. */
+/** Lists the peering routes that no flow uses. */
 const untravelled = (topology: Topology) => {
   const places = (end: unknown) =>
     typeof end === 'object' && end !== null
@@ -78,13 +78,13 @@ const reaches = ({ networks }: Topology) =>
 describe.each(['dev', 'loadtest', 'prod'])('in %s', (environment) => {
   const topology = sharedTopology(environment);
 
-  test('every route to another region has its way back', () => expect(withoutWayBack(topology)).toEqual([]));
+  test('every cross-region route has a return route', () => expect(withoutWayBack(topology)).toEqual([]));
 
-  test('no route leads nowhere', () => expect(leadingNowhere(topology)).toEqual([]));
+  test('every cross-region route reaches a subnet', () => expect(leadingNowhere(topology)).toEqual([]));
 
-  test('no route between regions is there for nobody', () => expect(untravelled(topology)).toEqual([]));
+  test('no cross-region route is unused', () => expect(untravelled(topology)).toEqual([]));
 
-  test('networks do not overlap, and each subnet lies in its own', () => {
+  test('CIDR blocks do not overlap, and each subnet is inside its VPC', () => {
     const { networks, subnets } = topology.networks;
     expect(networks).toHaveLength({ dev: 1, loadtest: 2, prod: 3 }[environment] ?? Number.NaN);
     expect(subnets.length).toBeGreaterThan(networks.length);
@@ -97,7 +97,7 @@ describe.each(['dev', 'loadtest', 'prod'])('in %s', (environment) => {
     expect(subnets.filter((one) => subnets.some((other) => other !== one && covers(one.cidr, other.cidr)))).toEqual([]);
   });
 
-  test('a network is connected to each other one of the environment, once', () => {
+  test('each pair of VPCs has exactly one peering connection', () => {
     const { networks, peerings } = topology.networks;
     const pairs = peerings.map(({ sides }) =>
       sides
@@ -110,7 +110,7 @@ describe.each(['dev', 'loadtest', 'prod'])('in %s', (environment) => {
   });
 });
 
-test('keysigners, ring nodes, log routers, search and endpoints have no route to the internet, and only balancers face it', () => {
+test('keysigner, Cassandra, log router, OpenSearch and endpoint subnets are isolated, and no service subnet is public', () => {
   const closed = { endpoint: 'none', keysigner: 'none', logRouter: 'none', ring: 'none', search: 'none' };
   expect(reaches(prod)).toEqual({ ...closed, dbwriter: 'nat', public: 'internet', tokenserver: 'nat', webhead: 'nat' });
   expect(reaches(sharedTopology('loadtest'))).toEqual({
@@ -124,7 +124,7 @@ test('keysigners, ring nodes, log routers, search and endpoints have no route to
   });
 });
 
-test('in prod a lost zone takes no other zone’s way out along', () => {
+test('in prod each subnet uses a NAT gateway in its own zone', () => {
   const crossing = prod.networks.subnets.flatMap((subnet) =>
     subnet.routes
       .filter(({ kind }) => kind === 'nat')
@@ -137,26 +137,26 @@ test('in prod a lost zone takes no other zone’s way out along', () => {
   expect(crossing).toEqual([]);
 });
 
-describe('the questions can be answered with no', () => {
+describe('the checks detect', () => {
   const WEST = 'prod-us-west-2-peering';
   const RING_ROUTE = 'RoutesToUsEast1ringToring';
   const ZONES = ['us-west-2a', 'us-west-2b', 'us-west-2c'];
 
-  test('a route that lost its way back is seen from the other side', () => {
+  test('a missing return route', () => {
     const cut = withChangedStack(prodStacks, WEST, (template) => {
       delete template.Resources[idOf(template, 'AWS::EC2::Route', RING_ROUTE)];
     });
     expect(withoutWayBack(cut)).toContain('us-east-1 ring us-east-1a to 10.21.40.0/21');
   });
 
-  test('a route to addresses that nobody has leads nowhere', () => {
+  test('a route to an unused CIDR block', () => {
     const astray = withChangedStack(prodStacks, WEST, (template) => {
       resourceIn(template, 'AWS::EC2::Route', RING_ROUTE).Properties['DestinationCidrBlock'] = '10.99.0.0/21';
     });
     expect(leadingNowhere(astray)).toEqual(ZONES.map((zone) => `us-west-2 ring ${zone} to 10.99.0.0/21`));
   });
 
-  test('a route through the connection of other regions leads nowhere', () => {
+  test('a route through the wrong peering connection', () => {
     const astray = withChangedStack(prodStacks, WEST, (template) => {
       const wrong = resourceIn(template, 'AWS::EC2::Route', 'RoutesToUsEast2ringToring');
       resourceIn(template, 'AWS::EC2::Route', RING_ROUTE).Properties['VpcPeeringConnectionId'] =
@@ -165,7 +165,7 @@ describe('the questions can be answered with no', () => {
     expect(leadingNowhere(astray)).toEqual(ZONES.map((zone) => `us-west-2 ring ${zone} to 10.20.40.0/21`));
   });
 
-  test('a keysigner subnet with a route to the internet is seen', () => {
+  test('a keysigner subnet with a route to the internet', () => {
     const opened = withChangedStack(prodStacks, 'prod-us-east-1-network', (template) => {
       const webhead = resourceIn(template, 'AWS::EC2::Route', 'NetworkwebheadNatOfSlot0');
       const tableId = idOf(template, 'AWS::EC2::RouteTable', 'NetworkkeysignerRoutes');
@@ -177,7 +177,7 @@ describe('the questions can be answered with no', () => {
     expect(reaches(opened)['keysigner']).toBe('nat and none');
   });
 
-  test('a route between kinds that never speak is there for nobody', () => {
+  test('a route that no flow uses', () => {
     const idle = withChangedStack(prodStacks, 'prod-us-east-1-peering', (template) => {
       const ring = resourceIn(template, 'AWS::EC2::Route', 'RoutesToUsWest2ringToring');
       ring.Properties['DestinationCidrBlock'] = '10.21.8.0/21';

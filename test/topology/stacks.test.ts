@@ -1,4 +1,4 @@
-/** Stacks: which there are, what they know of each other, and how an environment that is not meant to stay goes. */
+/** Tests the list of stacks, their cross-stack references, and the scheduled teardown of temporary environments. */
 
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, stacksOf } from '../../operator/assembly.ts';
@@ -21,7 +21,7 @@ const needsOf = (stacks: readonly AssembledStack[], references: readonly StackRe
   );
 const kindOf = ({ target }: StackReference) => `${target?.resource.Type} ${target?.attribute}`;
 
-test('these are the stacks, in the order of layers', () =>
+test('the app has exactly the expected stacks', () =>
   expect(all.map(({ name }) => name).sort()).toEqual([
     'dev-us-east-1-box',
     'loadtest-us-east-1-data',
@@ -72,9 +72,9 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
   const stacks = stacksOf(all, environment);
   const references = referencesOf(stacks);
 
-  test('stacks do not need each other in a circle', () => expect(findCycle(needsOf(stacks, references))).toEqual([]));
+  test('stack dependencies have no cycle', () => expect(findCycle(needsOf(stacks, references))).toEqual([]));
 
-  test('whatever a stack refers to is deployed before it', () => {
+  test('every referenced stack is deployed first', () => {
     const needs = needsOf(stacks, []);
     const isBefore = (name: string, wanted: string): boolean =>
       (needs.get(name) ?? []).some((one) => one === wanted || isBefore(one, wanted));
@@ -85,12 +85,12 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
     ).toEqual([]);
   });
 
-  test('within a region stacks import, which CloudFormation guards; across regions they read once', () =>
+  test('references use Fn::ImportValue within a region and Fn::GetStackOutput across regions', () =>
     expect(references.filter(({ from, to, kind }) => kind !== (from.region === to.region ? 'strong' : 'weak'))).toEqual(
       [],
     ));
 
-  test('across regions go ids of networks and of their connections, the search domain’s name and the addresses of generators only', () => {
+  test('only VPC ids, peering ids, the OpenSearch endpoint and load generator addresses are referenced across regions', () => {
     const kinds = new Set(references.filter(({ kind }) => kind === 'weak').map(kindOf));
     const allowed: readonly string[] =
       {
@@ -110,7 +110,7 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
     expect([...kinds].sort()).toEqual(allowed);
   });
 
-  test('no stack imports a value that a change of image, size or version gives anew', () => {
+  test('no stack imports a value that changes with an image, size or version', () => {
     const changing = /LaunchTemplate|ImageBuilder|LatestVersionNumber|AutoScalingGroup/;
     const imports = references.filter(({ kind }) => kind === 'strong').filter((one) => changing.test(kindOf(one)));
     expect(imports.filter(({ from, target }) => !(from.layer === 'monitoring' && target?.attribute === 'Ref'))).toEqual(
@@ -119,39 +119,39 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
   });
 });
 
-test('releases know of no other stack, and no environment knows of another', () => {
+test('release stacks have no cross-stack references or dependencies', () => {
   const releases = all.filter(({ environment }) => environment === undefined);
   expect(releases).toHaveLength(3);
   expect(referencesOf(releases)).toEqual([]);
   expect(releases.flatMap(({ dependencies }) => dependencies)).toEqual([]);
 });
 
-describe('the night of loadtest', () => {
+describe('the nightly teardown of loadtest', () => {
   const stacks = stacksOf(all, 'loadtest');
   const references = referencesOf(stacks);
   const passes = readPasses(stacks);
   const morning = (night: Partial<Night>, left = passes) =>
     stacksLeft(stacks, references, left, { minutesToGo: () => 0, ...night });
 
-  test('every stack has its passes, and at least three of them', () => {
+  test('every stack gets at least three deletion attempts', () => {
     const counts = Map.groupBy(passes, ({ stack }) => stack);
     expect([...counts.keys()].sort()).toEqual(stacks.map(({ name }) => name).sort());
     expect([...counts.values()].filter((own) => own.length < 3)).toEqual([]);
   });
 
-  test('each schedule deletes a stack of its own region', () =>
+  test('each schedule deletes a stack in the same region', () =>
     expect(
       passes.filter(({ by, stack }) => by.replace(/lifetime$/, '') !== stack.slice(0, by.length - 'lifetime'.length)),
     ).toEqual([]));
 
-  test.each([0, 3, 10, 25])('no stack is left when each takes %i minutes to go', (minutes) =>
+  test.each([0, 3, 10, 25])('all stacks are deleted if each takes %i minutes', (minutes) =>
     expect(morning({ minutesToGo: () => minutes })).toEqual([]),
   );
 
-  test('no stack is left when the search domain takes an hour', () =>
+  test('all stacks are deleted if the OpenSearch domain takes an hour', () =>
     expect(morning({ minutesToGo: (stack) => (stack.endsWith('-logs') ? 60 : 10) })).toEqual([]));
 
-  test('no stack is left when any one pass does nothing', () => {
+  test('all stacks are deleted if any single attempt fails', () => {
     const survivors = passes.flatMap((failing) => {
       const left = morning({ minutesToGo: () => 10, fails: (pass: Pass) => pass === failing });
       return left.length === 0 ? [] : [`without ${failing.stack} at ${failing.minute}: ${left.join(', ')}`];
@@ -159,10 +159,10 @@ describe('the night of loadtest', () => {
     expect(survivors).toEqual([]);
   });
 
-  test('no stack is left when nothing works in the first hour', () =>
+  test('all stacks are deleted if every attempt in the first hour fails', () =>
     expect(morning({ minutesToGo: () => 10, fails: ({ minute }) => minute < 60 })).toEqual([]));
 
-  test('the stacks with the schedules go last in their region', () => {
+  test('the stack with the schedules is deleted last in each region', () => {
     const order: string[] = [];
     morning({
       minutesToGo: (stack) => {
@@ -175,7 +175,7 @@ describe('the night of loadtest', () => {
     }
   });
 
-  test('one round of passes alone leaves stacks that were still in use', () => {
+  test('a single round in the wrong order leaves stacks that were still in use', () => {
     const reversed = passes.filter(({ minute }) => minute < 20).toReversed();
     expect(
       morning(
@@ -185,18 +185,18 @@ describe('the night of loadtest', () => {
     ).not.toEqual([]);
   });
 
-  test('a stack that never goes keeps what it uses, and the schedules', () => {
+  test('a stack that cannot be deleted keeps its dependencies and the schedules', () => {
     const left = morning({ fails: ({ stack }) => stack === 'loadtest-us-west-2-data' });
     expect(left).toEqual(
       expect.arrayContaining(['loadtest-us-west-2-data', 'loadtest-us-west-2-lifetime', 'loadtest-us-west-2-network']),
     );
   });
 
-  test('prod has no schedule that deletes', () => expect(readPasses(stacksOf(all, 'prod'))).toEqual([]));
+  test('prod has no deletion schedule', () => expect(readPasses(stacksOf(all, 'prod'))).toEqual([]));
 });
 
-describe('the questions can be answered with no', () => {
-  test('stacks in a circle are told in their order', () =>
+describe('the checks detect', () => {
+  test('a dependency cycle', () =>
     expect(
       findCycle(
         new Map([
@@ -207,7 +207,7 @@ describe('the questions can be answered with no', () => {
       ),
     ).toEqual(['b', 'c', 'b']));
 
-  test('an import across regions finds nothing', () => {
+  test('a cross-region import', () => {
     const crossed = changedStacks(all, 'prod-us-west-2-peering', (template) => {
       template.Resources['Crossed'] = {
         Type: 'AWS::EC2::Route',
@@ -215,7 +215,7 @@ describe('the questions can be answered with no', () => {
       };
     });
     expect(() => referencesOf(stacksOf(crossed, 'prod'))).toThrow(
-      'prod-us-west-2-peering refers to a stack that is not there',
+      'prod-us-west-2-peering refers to a stack that does not exist',
     );
   });
 });

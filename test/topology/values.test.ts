@@ -1,4 +1,4 @@
-/** References between stacks and regions are followed to what they stand for, and those that lead nowhere are refused. */
+/** Tests resolving references across stacks and regions, and CIDR arithmetic. */
 
 import { expect, test } from '@jest/globals';
 import { keyOf, type TemplateValue } from '../../operator/assembly.ts';
@@ -20,7 +20,7 @@ const west = stackWith('west', RESOURCES, { region: 'us-west-2' });
 const values = createValues([east, near, west]);
 const OUTPUT = { StackName: 'near', Region: 'us-east-1', OutputName: 'Again' };
 
-test('an import, and an output of another region that is an import itself, lead to the resource', () => {
+test('resolves an import, and a cross-region output that is itself an import', () => {
   for (const [value, from] of [
     [{ 'Fn::ImportValue': 'east:Id' }, near],
     [{ 'Fn::GetStackOutput': OUTPUT }, west],
@@ -30,28 +30,28 @@ test('an import, and an output of another region that is an import itself, lead 
   }
 });
 
-test('a joined text names what it refers to, and knows its own region and account', () => {
+test('renders Fn::Join with references and pseudo parameters', () => {
   const parts = ['arn:aws:ec2:', { Ref: 'AWS::Region' }, ':', { Ref: 'AWS::AccountId' }, ':vpc/', { Ref: 'Vpc' }];
   expect(values.text({ 'Fn::Join': ['', parts] }, west)).toBe('arn:aws:ec2:us-west-2:333333333333:vpc/<west/Vpc.Ref>');
 });
 
-test('an import of another region is refused, as CloudFormation refuses it', () =>
+test('rejects a cross-region import, as CloudFormation does', () =>
   expect(() => values.target({ 'Fn::ImportValue': 'east:Id' }, west)).toThrow(
-    'west imports east:Id, which no stack there exports',
+    'west imports east:Id, which no stack in its region exports',
   ));
 
-test('a reference to what a stack does not have is refused', () =>
+test('rejects a reference to a missing resource', () =>
   expect(() => values.target({ Ref: 'Gone' }, east)).toThrow('east refers to Gone, which it does not have'));
 
-test('an output that is not there is refused', () =>
+test('rejects a missing output', () =>
   expect(() => values.target({ 'Fn::GetStackOutput': { ...OUTPUT, OutputName: 'Other' } }, west)).toThrow(
-    'west reads Other of near in us-east-1, which is not there',
+    'west reads Other of near in us-east-1, which does not exist',
   ));
 
-test('a function that is not known is refused rather than read as text', () =>
+test('rejects an unsupported intrinsic function', () =>
   expect(() => values.text({ 'Fn::Select': [0, ['a']] }, east)).toThrow('allowed: references and Fn::Join'));
 
-test('a range covers what lies in it and nothing that lies beside', () => {
+test('a CIDR block covers only the addresses inside it', () => {
   expect(covers('10.20.40.0/21', '10.20.47.255')).toBe(true);
   expect(covers('10.20.40.0/21', '10.20.48.0/24')).toBe(false);
   expect(covers('10.20.40.0/24', '10.20.40.0/21')).toBe(false);

@@ -1,4 +1,7 @@
-/** Fetches the jars of Cassandra and Jolokia by Maven, the same as in the ring image, for a ring on this machine. */
+/**
+ * Downloads the Cassandra and Jolokia jars with Maven for a local cluster. They are identical to those in the Cassandra
+ * AMI.
+ */
 
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -9,19 +12,19 @@ import { cacheFolder as cacheFolderOf } from '../user-folders.ts';
 
 const POM = 'tools/cassandra/pom.xml';
 
-/** The only versions on which Cassandra 5.0 runs. */
+/** The Java versions that Cassandra 5.0 supports. */
 const JAVA_VERSIONS = ['11', '17'];
 
 interface SearchOptions {
-  /** The project's folder. @default where this process runs */
+  /** The project root. @default the working directory */
   readonly root?: string;
-  /** Whose PATH leads to java and mvn. @default this process's */
+  /** The environment whose PATH is searched for java and mvn. @default process.env */
   readonly environment?: NodeJS.ProcessEnv;
 }
 
 /**
- * What this machine lacks to run a ring node, each with its remedy; nothing when it has all.
- * Maven is needed only until the jars are here.
+ * Lists the missing prerequisites for running Cassandra locally, with install hints. Maven is required only until the
+ * jars are cached.
  */
 export function missingForCassandra({ root, environment = process.env }: SearchOptions = {}): readonly string[] {
   const version = javaVersion(environment);
@@ -34,28 +37,28 @@ export function missingForCassandra({ root, environment = process.env }: SearchO
   return missing;
 }
 
-/** Whether the jars are here: then `fetchCassandra` needs no network. */
+/** Whether the jars are cached, so that `fetchCassandra` needs no network. */
 export function hasCassandra({ root = process.cwd() }: { readonly root?: string | undefined } = {}): boolean {
   return existsSync(jarsFolder(cacheFolderOf(root), CASSANDRA.version));
 }
 
-/** The first number of a version, `8` of 1.8. */
+/** Returns the major Java version (`8` for 1.8), or undefined if Java is missing. */
 function javaVersion(env: NodeJS.ProcessEnv): string | undefined {
   const { error, stderr } = spawnSync('java', ['-version'], { encoding: 'utf8', env });
   return error === undefined ? /version "(?:1\.)?(\d+)/.exec(stderr)?.[1] : undefined;
 }
 
 interface FetchOptions extends SearchOptions {
-  /** Where the folder of the version is made. @default where the project keeps such things */
+  /** The parent of the per-version directory. @default the project's cache directory */
   readonly cacheFolder?: string;
-  /** Versions, and the digest of all jars. @default those of the ring image */
+  /** The versions and the digest of all jars. @default the pins of the Cassandra AMI */
   readonly pins?: { readonly version: string; readonly jolokiaVersion: string; readonly jarsSha256: string };
 }
 
 /**
- * Fetches the jars unless they are here. Of any number of processes that fetch at once, one puts them in place, as one step.
- * @returns the folder that holds them all, and nothing else.
- * @throws Error that says what Maven said, or that the jars are not those of the ring image.
+ * Downloads the jars unless they are cached. Safe to call from concurrent processes.
+ * @returns a directory that contains only the jars.
+ * @throws Error if Maven fails or the digest does not match.
  */
 export async function fetchCassandra({
   root = process.cwd(),

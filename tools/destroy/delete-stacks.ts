@@ -1,4 +1,4 @@
-/** Deletes stacks, each one as soon as no other stack imports from it, and prints the progress. */
+/** Deletes each stack as soon as its dependents are deleted, and logs the progress. */
 
 import {
   CloudFormationClient,
@@ -11,20 +11,19 @@ import type { AssembledStack } from '../../operator/assembly.ts';
 import { isAbsent } from '../../operator/deployed-stack.ts';
 import { removeGuardDuty } from './guardduty.ts';
 
-/** A stack that is in use for a reason that we do not know of may be free a little later. */
+/** Deletions are retried, because a resource that is still in use may be released shortly afterwards. */
 const ATTEMPTS_MAX = 3;
 const POLL_MS = 5_000;
-/** After so long a deletion has begun, or CloudFormation has given it up. */
+/** If a deletion has not started by then, CloudFormation has canceled it. */
 const BEGIN_MS_MAX = 30_000;
-/** A search domain and an image take the longest, about half an hour. */
+/** OpenSearch domains and images are the slowest to delete, at about 30 minutes. */
 const STACK_MS_MAX = 3_600_000;
 
 interface Deletion {
   readonly stacks: readonly AssembledStack[];
-  /** One line at a time. */
   readonly log: (line: string) => void;
   readonly sleep: (ms: number) => Promise<void>;
-  /** Milliseconds. */
+  /** Returns the current time in ms. */
   readonly now: () => number;
 }
 
@@ -32,17 +31,17 @@ interface Progress {
   readonly stack: AssembledStack;
   state: 'waiting' | 'going' | 'gone' | 'left';
   attempts: number;
-  /** Time of the first request to delete it. */
+  /** Time of the first delete request. */
   askedAt: number;
-  /** Time of the last request. */
+  /** Time of the latest delete request. */
   askedAgainAt: number;
-  /** Known once the stack was found; a deleted stack can only be found by it. */
+  /** Set once the stack is found. A deleted stack can be described only by its ARN. */
   arn: string | undefined;
 }
 
 /**
- * Deletes stacks in the order in which they need each other, those that do not at the same time.
- * @returns the names of the stacks that are left, each with a logged reason; none when all are deleted.
+ * Deletes stacks in reverse dependency order, independent stacks in parallel.
+ * @returns the names of the stacks that were not deleted. The reasons are logged.
  */
 export async function deleteStacks({ stacks, log, sleep, now }: Deletion): Promise<readonly string[]> {
   const clients = new Map(stacks.map(({ region }) => [region, new CloudFormationClient({ region })]));
@@ -67,13 +66,14 @@ export async function deleteStacks({ stacks, log, sleep, now }: Deletion): Promi
       const going = all.filter(({ state }) => state === 'going');
       if (startable.length === 0 && going.length === 0) break;
       await Promise.all(going.map((one) => poll(one, clientOf(one), { log, now })));
-      // A deleted stack may have freed others, which need not wait.
+      // Skip the delay after a deletion, which may have unblocked other stacks.
       if (countDeleted(all) === goneBefore) await sleep(POLL_MS);
     }
   } finally {
     for (const client of clients.values()) client.destroy();
   }
-  for (const { stack, state } of all) if (state === 'waiting') log(`${stack.name}: left, another stack needs it`);
+  for (const { stack, state } of all)
+    if (state === 'waiting') log(`${stack.name}: not deleted, another stack depends on it`);
   return all.filter(({ state }) => state !== 'gone').map(({ stack }) => stack.name);
 }
 
@@ -96,7 +96,7 @@ async function start(
   const found = await describe(client, name);
   if (found === undefined) {
     one.state = 'gone';
-    log(`${name}: is not there`);
+    log(`${name}: does not exist`);
     return;
   }
   if (one.attempts === 0) one.askedAt = now();
@@ -107,7 +107,7 @@ async function start(
   one.state = 'going';
   try {
     await client.send(new DeleteStackCommand({ StackName: found.arn }), bounded());
-    log(`${name}: goes`);
+    log(`${name}: deleting`);
   } catch (error) {
     refuse(one, log, error instanceof Error ? error.message : String(error));
   }
@@ -120,21 +120,21 @@ async function poll(one: Progress, client: CloudFormationClient, { log, now }: L
   const seconds = Math.round((now() - one.askedAt) / 1000);
   if (found === undefined || found.status === 'DELETE_COMPLETE') {
     one.state = 'gone';
-    log(`${name}: gone after ${seconds} s`);
+    log(`${name}: deleted after ${seconds} s`);
   } else if (found.status === 'DELETE_FAILED') {
     refuse(one, log, await reasonOf(client, found));
   } else if (!found.status.startsWith('DELETE_') && now() - one.askedAgainAt > BEGIN_MS_MAX) {
-    // CloudFormation accepts the request, and gives it up when it finds that another stack imports from this one.
+    // CloudFormation accepts the request, then cancels it if another stack imports one of the exports.
     refuse(one, log, found.reason || `it is still ${found.status}`);
   } else if (now() - one.askedAt > STACK_MS_MAX) {
     one.state = 'left';
-    log(`${name}: left, still ${found.status} after ${seconds} s`);
+    log(`${name}: not deleted, still ${found.status} after ${seconds} s`);
   }
 }
 
 function refuse(one: Progress, tell: Deletion['log'], reason: string): void {
   one.state = one.attempts < ATTEMPTS_MAX ? 'waiting' : 'left';
-  tell(`${one.stack.name}: ${one.state === 'left' ? 'left' : 'is asked again'}, it refused: ${reason}`);
+  tell(`${one.stack.name}: deletion failed, ${one.state === 'left' ? 'giving up' : 'retrying'}: ${reason}`);
 }
 
 interface Found {
@@ -159,7 +159,7 @@ async function describe(client: CloudFormationClient, name: string): Promise<Fou
   }
 }
 
-/** The first failure of the last attempt: those after it follow from it. */
+/** Returns the first failure of the latest attempt. Later failures are consequences of it. */
 async function reasonOf(client: CloudFormationClient, { arn, reason }: Found): Promise<string> {
   const { StackEvents: events = [] } = await client.send(new DescribeStackEventsCommand({ StackName: arn }), bounded());
   const begun = events.findIndex(
@@ -168,6 +168,6 @@ async function reasonOf(client: CloudFormationClient, { arn, reason }: Found): P
   const failed = events
     .slice(0, begun < 0 ? undefined : begun)
     .findLast(({ ResourceStatus: status, PhysicalResourceId: id }) => status === 'DELETE_FAILED' && id !== arn);
-  if (failed === undefined) return reason || 'it gave no reason';
+  if (failed === undefined) return reason || 'no reason given';
   return `${failed.LogicalResourceId}: ${failed.ResourceStatusReason}`;
 }

@@ -1,4 +1,4 @@
-/** Removes from a network what Amazon GuardDuty left there, without which CloudFormation cannot delete it. */
+/** Deletes the resources that GuardDuty leaves in a VPC, which would stop CloudFormation from deleting it. */
 
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { DeleteSecurityGroupCommand, DeleteVpcEndpointsCommand, EC2Client } from '@aws-sdk/client-ec2';
@@ -7,18 +7,20 @@ import { type AssembledStack, resourcesOf } from '../../operator/assembly.ts';
 import { physicalIds } from '../../operator/deployed-stack.ts';
 import { findGuardDuty } from '../../operator/guardduty.ts';
 
-/** An endpoint's interfaces leave their subnets some minutes after its deletion. */
+/** An endpoint's network interfaces are released a few minutes after it is deleted. */
 const ENDPOINT_POLLS_MAX = 120;
 const POLL_MS = 5_000;
 
 interface Removal {
   readonly cloudFormation: CloudFormationClient;
-  /** One line at a time. */
   readonly log: (line: string) => void;
   readonly sleep: (ms: number) => Promise<void>;
 }
 
-/** Does nothing for a stack without a network. What cannot be removed is logged: the deletion of the stack then says what it is in the way of. */
+/**
+ * Does nothing for a stack without a VPC. Errors are only logged, because the stack deletion then reports what is
+ * blocked.
+ */
 export async function removeGuardDuty(stack: AssembledStack, { cloudFormation, log, sleep }: Removal): Promise<void> {
   const networks = resourcesOf([stack], 'AWS::EC2::VPC');
   if (networks.length === 0) return;
@@ -32,7 +34,7 @@ export async function removeGuardDuty(stack: AssembledStack, { cloudFormation, l
       }
     });
   } catch (error) {
-    log(`${stack.name}: GuardDuty's endpoint was not removed, if there is one: ${awsErrorText(error)}`);
+    log(`${stack.name}: could not clean up GuardDuty resources: ${awsErrorText(error)}`);
   }
 }
 
@@ -44,7 +46,7 @@ async function removeFrom(
   const { endpointIds, groupIds } = await findGuardDuty(client, vpcId);
   if (endpointIds.length > 0) {
     await client.send(new DeleteVpcEndpointsCommand({ VpcEndpointIds: [...endpointIds] }), bounded());
-    log(`GuardDuty's endpoint ${endpointIds.join(', ')} goes first`);
+    log(`deleting GuardDuty endpoint ${endpointIds.join(', ')}`);
     for (let polls = 0; polls < ENDPOINT_POLLS_MAX; polls += 1) {
       if ((await findGuardDuty(client, vpcId)).endpointIds.length === 0) break;
       await sleep(POLL_MS);
@@ -52,6 +54,6 @@ async function removeFrom(
   }
   for (const GroupId of groupIds) {
     await client.send(new DeleteSecurityGroupCommand({ GroupId }), bounded());
-    log(`GuardDuty's security group ${GroupId} is gone`);
+    log(`deleted GuardDuty security group ${GroupId}`);
   }
 }

@@ -1,20 +1,20 @@
-/** Deletes log groups that services of AWS made again, by writing late, after their stacks had deleted them. */
+/** Deletes log groups that a late write by an AWS service recreated after their stacks were deleted. */
 
 import { CloudWatchLogsClient, DeleteLogGroupCommand } from '@aws-sdk/client-cloudwatch-logs';
 import { awsErrorText, bounded, using } from '../../app/operator/aws.ts';
 import type { AssembledStack } from '../../operator/assembly.ts';
 import { logGroupNames, standingLogGroups } from '../../operator/log-groups.ts';
 
-/** Only for stacks that are gone: whatever stands under the names of their log groups is in the way of the next ones. */
+/** Call only after the stacks are deleted. Any log group left under their names would block the next deploy. */
 export async function removeLogGroups(stacks: readonly AssembledStack[], log: (line: string) => void): Promise<void> {
   for (const region of new Set(stacks.map((stack) => stack.region))) {
     await using(new CloudWatchLogsClient({ region }), async (client) => {
       for (const name of logGroupNames(stacks.filter((stack) => stack.region === region))) {
         for (const logGroupName of await standingLogGroups(client, name)) {
           await client.send(new DeleteLogGroupCommand({ logGroupName }), bounded());
-          log(`log group ${logGroupName} in ${region}: was made again, and is gone`);
+          log(`deleted recreated log group ${logGroupName} in ${region}`);
         }
       }
-    }).catch((error: unknown) => log(`log groups in ${region} were not looked at: ${awsErrorText(error)}`));
+    }).catch((error: unknown) => log(`could not clean up log groups in ${region}: ${awsErrorText(error)}`));
   }
 }

@@ -1,4 +1,4 @@
-/** What deleting an environment means, read from its templates: what is lost, what stays, and why it may be forbidden. */
+/** Derives from the templates what deleting an environment destroys, what it retains, and whether it is allowed. */
 
 import {
   type AssembledStack,
@@ -11,14 +11,14 @@ import {
 } from '../../operator/assembly.ts';
 import { lostWith } from '../guard/stateful.ts';
 
-/** Why an environment must not be deleted by a command; undefined when it may be. */
+/** Returns the reason that the environment cannot be deleted, or undefined if it can. */
 export function protectionText(stacks: readonly AssembledStack[]): string | undefined {
   const protectedStacks = stacks.filter(({ terminationProtection }) => terminationProtection);
   if (protectedStacks.length === 0) return undefined;
-  return `${protectedStacks.length} of ${stacks.length} stacks have termination protection, since the environment keeps its data. No command of ours lifts it.`;
+  return `${protectedStacks.length} of ${stacks.length} stacks have termination protection because the environment retains its data. No picl-idp command disables it.`;
 }
 
-/** What is lost with the stacks, as lines: how many of what. */
+/** Returns one line per stateful resource type that would be deleted, with its count. */
 export function lostResources(stacks: readonly AssembledStack[]): readonly string[] {
   const gone = resourcesOf(stacks).filter(({ resource }) => !isRetained(resource));
   return [...Map.groupBy(gone, ({ resource }) => resource.Type)]
@@ -29,35 +29,34 @@ export function lostResources(stacks: readonly AssembledStack[]): readonly strin
     .sort((left, right) => (left.replace(/^\d+ x /, '') < right.replace(/^\d+ x /, '') ? -1 : 1));
 }
 
-/** What is left afterwards, or prevents the deletion, as lines. */
+/** Returns one line per resource that survives or blocks the deletion. */
 export function retainedResources(stacks: readonly AssembledStack[]): readonly string[] {
   const lines = resourcesOf(stacks).flatMap((place) => {
     if (isRetained(place.resource)) return [`${keyOf(place)} (${place.resource.Type}): retained`];
     return (REMAINS[place.resource.Type] ?? (() => []))(place);
   });
-  return [...new Set(lines), "the bootstrap of the CDK, with the releases in its bucket: 'cdk gc' removes old ones"];
+  return [...new Set(lines), "the CDK bootstrap stack and the releases in its bucket: 'cdk gc' removes old ones"];
 }
 
-/** What types of resources leave behind that are deleted with their stack. */
+/** Leftovers by resource type, for resources that are deleted with their stack. */
 const REMAINS: Readonly<Record<string, (place: StackResource) => readonly string[]>> = {
   'AWS::KMS::Key': (place) => [
-    `${keyOf(place)} (AWS::KMS::Key): can be brought back for ${place.resource.Properties?.['PendingWindowInDays'] ?? 30} days`,
+    `${keyOf(place)} (AWS::KMS::Key): can be restored for ${place.resource.Properties?.['PendingWindowInDays'] ?? 30} days`,
   ],
   'AWS::S3::Bucket': (place) => [
-    `${keyOf(place)} (AWS::S3::Bucket): refuses to go as long as it holds an object, so empty it first`,
+    `${keyOf(place)} (AWS::S3::Bucket): cannot be deleted while it contains objects, so empty it first`,
   ],
   'AWS::Backup::BackupVault': (place) => [
-    `${keyOf(place)} (AWS::Backup::BackupVault): refuses to go as long as it holds a backup`,
+    `${keyOf(place)} (AWS::Backup::BackupVault): cannot be deleted while it contains backups`,
   ],
   'AWS::ImageBuilder::Image': (place) =>
     'DeletionSettings' in (place.resource.Properties ?? {})
       ? []
-      : [`${keyOf(place)} (AWS::ImageBuilder::Image): its machine image and snapshot stay`],
+      : [`${keyOf(place)} (AWS::ImageBuilder::Image): its AMI and snapshot remain`],
   'AWS::ImageBuilder::DistributionConfiguration': ({ stack, resource }) =>
     items(resource.Properties?.['Distributions']).flatMap((distribution) =>
       items(members(distribution)['SsmParameterConfigurations']).map(
-        (parameter) =>
-          `parameter ${members(parameter)['ParameterName']} in ${stack.region}: names an image that is gone`,
+        (parameter) => `parameter ${members(parameter)['ParameterName']} in ${stack.region}: refers to a deleted AMI`,
       ),
     ),
   'AWS::CertificateManager::Certificate': ({ resource }) =>
@@ -65,6 +64,6 @@ const REMAINS: Readonly<Record<string, (place: StackResource) => readonly string
       .map(members)
       .map(
         ({ DomainName: name, HostedZoneId: zone }) =>
-          `the CNAME by which ${name} was proven, in hosted zone ${typeof zone === 'string' ? zone : 'of its name'}`,
+          `the ACM validation CNAME for ${name}, in hosted zone ${typeof zone === 'string' ? zone : 'of that domain'}`,
       ),
 };

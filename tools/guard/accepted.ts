@@ -1,4 +1,4 @@
-/** The committed file that accepts changes which the guard would refuse, so that they pass CI and a reviewer sees the decision. */
+/** Reads `regions/accepted-changes.txt`, which lets rejected changes pass CI and shows reviewers that they are intended. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ export interface Accepted {
 
 export const NOTHING_ACCEPTED: Accepted = { resources: [], neverDeployed: [] };
 
-/** What the lines added since the base commit accept. @throws BaseRefused for a malformed line. */
+/** Parses the lines added since the base commit. @throws BaseRefused for a malformed line. */
 export function readAccepted(base: string, folder: string): Accepted {
   const path = join(folder, ACCEPTED_FILE);
   if (!existsSync(path)) return NOTHING_ACCEPTED;
@@ -24,7 +24,7 @@ export function readAccepted(base: string, folder: string): Accepted {
 }
 
 /**
- * The commit since the base that declared environments never deployed, if the work has gone on after it. They may have been deployed from
+ * Finds the commit after the base that added a `never-deployed` line, if more changes followed it. The environment may have been deployed from
  * that commit, so later changes must be compared with it.
  */
 export function supersededDeclaration(base: string, folder: string): string | undefined {
@@ -35,7 +35,7 @@ export function supersededDeclaration(base: string, folder: string): string | un
   return tryGit(folder, 'diff', '--name-only', commit) === '' ? undefined : commit;
 }
 
-/** Lines that the base already has are spent, so that a line accepts only the change that adds it. */
+/** Lines that already exist in the base are ignored, so a line accepts only the change that adds it. */
 export function parseAccepted(before: string, after: string): Accepted {
   const added = linesOf(after);
   for (const line of linesOf(before)) if (added.includes(line)) added.splice(added.indexOf(line), 1);

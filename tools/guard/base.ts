@@ -1,23 +1,23 @@
-/** Finds the commit to compare with, and reads its snapshots. */
+/** Finds the base commit of a comparison and reads its snapshots. */
 
 import { readFilesAt, tryGit } from '../git.ts';
 import { parseSnapshots, SNAPSHOTS, type Snapshots } from './snapshot.ts';
 
-/** Branches from which the current work may have been branched, in the order in which they are tried. */
+/** Candidates for the main branch, in order of preference. */
 const MAIN_BRANCHES = ['origin/main', 'main'];
 const FETCH_HISTORY = 'Run `git fetch --unshallow`; in GitHub Actions, give actions/checkout `fetch-depth: 0`.';
 
-/** Nothing can be compared. The message says what to do. */
+/** There is no usable base commit. The message explains the fix. */
 export class BaseRefused extends Error {
   override readonly name = 'BaseRefused';
 }
 
 /**
- * The commit to compare with.
- * @param wanted anything by which git knows a commit. Without it: where this work left the main branch; on that branch itself the last
- * commit, or, when nothing was changed since, the one before, since no work differs from itself.
- * @returns its hash.
- * @throws BaseRefused rather than guess a commit.
+ * Resolves the base commit.
+ * @param wanted any git revision. Defaults to the merge base with main. On main itself, the default is HEAD if there
+ * are uncommitted changes, and otherwise its parent.
+ * @returns the commit hash.
+ * @throws BaseRefused if the base cannot be determined.
  */
 export function findBase(wanted: string | undefined, folder: string): string {
   const head = requireHead(folder);
@@ -58,7 +58,7 @@ function resolveCommit(name: string, folder: string): string | undefined {
   return tryGit(folder, 'rev-parse', '--verify', '--quiet', '--end-of-options', `${name}^{commit}`);
 }
 
-/** @throws BaseRefused when the commit has no snapshots, or damaged ones. */
+/** @throws BaseRefused if the commit's snapshots are missing or corrupt. */
 export function readBase(commit: string, folder: string): Snapshots {
   const remedy = 'Pass another base commit, or run `npm run snapshots` and commit the result as the next base.';
   let snapshots: Snapshots;

@@ -1,11 +1,11 @@
-/** Finds the deployed resources that a change of templates would delete, or replace by empty ones. */
+/** Finds the deployed resources that a template change would delete or replace. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { fullDiff, type ResourceDifference, ResourceImpact } from '@aws-cdk/cloudformation-diff';
 import type { Resource, Template } from '../../operator/assembly.ts';
 import { fixedProperties, lostWith } from './stateful.ts';
 
-/** Templates by the name of their stack. */
+/** Templates by stack name. */
 export type Templates = ReadonlyMap<string, Template>;
 
 export interface Loss {
@@ -13,13 +13,13 @@ export interface Loss {
   readonly resource: string;
   readonly type: string;
   readonly fate: 'is replaced' | 'may be replaced' | 'is deleted' | 'is left behind' | 'is retained no more';
-  /** Properties whose change replaces it, or policies that retained it. */
+  /** The changed properties that force a replacement, and any Retain policies that were dropped. */
   readonly because: readonly string[];
-  /** The logical id of another resource that seems to be the same one under a new name. */
+  /** The logical id of a new resource that appears to be this one, renamed. */
   readonly movedTo?: string;
-  /** What it holds; undefined for resources that a deploy can restore. */
+  /** Describes the data that is lost. Undefined for stateless resources. */
   readonly lost?: string;
-  /** Whether its policy keeps it in the account, with what it holds, outside of any stack. */
+  /** Set if a Retain policy keeps the resource and its data in the account, outside any stack. */
   readonly isRetained?: true;
 }
 
@@ -33,15 +33,15 @@ export interface StackSummary {
 }
 
 export interface Changes {
-  /** Those of stateful resources first. */
+  /** Stateful resources come first. */
   readonly losses: readonly Loss[];
-  /** Stacks that differ, by name. */
+  /** The changed stacks, sorted by name. */
   readonly stacks: readonly StackSummary[];
 }
 
-/** What becomes of a retained resource that no stack has any more. */
+/** Explains the consequences of orphaning a retained resource. */
 export const RETAINED_TEXT =
-  'It stays in the account with what it holds, costs money until somebody deletes it, and may hold its name against a later deploy.';
+  'It stays in the account with its data, is billed until you delete it, and its name may conflict with a later deploy.';
 
 const NOTHING: Template = { Resources: {} };
 const FATES: Partial<Record<ResourceImpact, Loss['fate']>> = {
@@ -65,14 +65,14 @@ export function compareTemplates(before: Templates, after: Templates): Changes {
   };
 }
 
-/** @param served public names that clients can use after the change. */
+/** @param served the public DNS names that exist after the change. */
 function compareStack(
   stack: string,
   before: Template | undefined,
   after: Template | undefined,
   served: ReadonlySet<string>,
 ) {
-  // Most stacks are as they were, and a whole comparison takes long.
+  // Most stacks are unchanged, and a full diff is slow.
   if (isDeepStrictEqual(before, after)) return { losses: [], summary: undefined };
   const diff = fullDiff(before ?? NOTHING, after ?? NOTHING);
   const changes = Object.entries(diff.resources.changes).filter(([, { isDifferent }]) => isDifferent);
@@ -81,7 +81,9 @@ function compareStack(
     const loss = lossOf(stack, id, change, added);
     if (loss === undefined) return [];
     const [name] = publicName({ Type: loss.type, Properties: change.oldProperties ?? {} });
-    return [name === undefined || served.has(name) ? loss : { ...loss, lost: 'clients that use this name' }];
+    return [
+      name === undefined || served.has(name) ? loss : { ...loss, lost: 'access for clients that use this DNS name' },
+    ];
   });
   const removed = changes.filter(([, { isRemoval }]) => isRemoval).length;
   const replaced = losses.filter(({ fate }) => fate !== 'is retained no more').length - removed;
@@ -96,11 +98,11 @@ function compareStack(
   return { losses, summary: diff.isEmpty && before !== undefined && after !== undefined ? undefined : summary };
 }
 
-/** The name that a record gives to clients; none for a record of a private zone, or of what proves a domain. */
+/** Returns the name of a public A or AAAA record. Private and domain validation records yield nothing. */
 function publicName({ Type: type, Properties: properties = {} }: Resource): readonly string[] {
   const { HostedZoneId: zone, Name: name, Type: kind } = properties;
   const isForClients = type === 'AWS::Route53::RecordSet' && (kind === 'A' || kind === 'AAAA');
-  // The public zone is older than the templates, which know it by its id.
+  // Only the public zone has a literal id, because it is created outside the templates.
   return isForClients && typeof zone === 'string' && typeof name === 'string' ? [name] : [];
 }
 
@@ -134,13 +136,13 @@ function isKept(fate: Loss['fate'], { newValue }: ResourceDifference): boolean {
   return fate === 'is left behind' || (fate === 'is replaced' && newValue?.['UpdateReplacePolicy'] === 'Retain');
 }
 
-/** A replaced log group that is retained: whoever looks for its lines finds them under its old name. */
+/** A replaced log group that is retained loses nothing: its logs stay readable under the old name. */
 function staysReadable(type: string, { newValue }: ResourceDifference): boolean {
   return type === 'AWS::Logs::LogGroup' && newValue?.['UpdateReplacePolicy'] === 'Retain';
 }
 
 function fateOf(change: ResourceDifference, because: readonly string[]): Loss['fate'] | undefined {
-  // A resource whose type changes under its id is not updated: the old one goes.
+  // A resource cannot change type in place, so this counts as a replacement.
   if (change.resourceTypeChanged && change.isUpdate) return 'is replaced';
   return FATES[change.changeImpact] ?? (because.length > 0 ? 'may be replaced' : undefined);
 }
@@ -156,7 +158,7 @@ function replacingProperties(type: string, { isUpdate, propertyUpdates }: Resour
     .map(([name]) => name);
 }
 
-/** Policies that no longer retain a resource, so that the next deletion or replacement would delete it. */
+/** Lists the Retain policies that the change drops, which exposes the resource to a later deletion or replacement. */
 function droppedRetainPolicies({ isUpdate, oldValue, newValue }: ResourceDifference): readonly string[] {
   if (!isUpdate) return [];
   return (['DeletionPolicy', 'UpdateReplacePolicy'] as const).filter(
@@ -164,7 +166,7 @@ function droppedRetainPolicies({ isUpdate, oldValue, newValue }: ResourceDiffere
   );
 }
 
-/** A new resource of the stack with the same properties, or the only new one of the type. */
+/** Guesses a rename: an added resource with identical properties, or the only added resource of that type. */
 function sameResource(
   { oldResourceType, oldProperties }: ResourceDifference,
   added: readonly (readonly [string, ResourceDifference])[],

@@ -1,4 +1,4 @@
-/** Compares the stacks of these sources with the snapshots of an older commit: what `npm run guard` and `npm run review` both report. */
+/** Compares the working tree's stacks with a base commit's snapshots, for `npm run guard` and `npm run review`. */
 
 import { type AssembledStack, resourcesOf } from '../../operator/assembly.ts';
 import { synthesizeNow } from '../topology/synthesize-now.ts';
@@ -18,9 +18,11 @@ import { environmentOf, isSameStack, stacksBefore, type TwoTimes, timesOfEnviron
 export interface Comparison extends TwoTimes {
   readonly changes: Changes;
   readonly refusals: readonly Refusal[];
-  /** Stacks that stay in an account which their environment no longer uses. They are not in `before`: no deploy updates them. */
+  /**
+   * Stacks left in an environment's previous account. They are excluded from `before`, because no deploy updates them.
+   */
   readonly abandoned: readonly AssembledStack[];
-  /** `before` leaves out the environments that were never deployed. */
+  /** The accepted changes. `before` excludes environments declared `never-deployed`. */
   readonly accepted: Accepted;
 }
 
@@ -32,8 +34,9 @@ export interface CommitComparison {
 }
 
 /**
- * @param wanted the commit to compare with, if the caller named one.
- * @throws BaseRefused when nothing can be compared; SynthesisFailed.
+ * @param wanted the base revision, if the user gave one.
+ * @throws BaseRefused if there is no usable base.
+ * @throws SynthesisFailed if the working tree does not synthesize.
  */
 export function compareWithCommit(wanted: string | undefined, folder: string): CommitComparison {
   const base = findBase(wanted, folder);
@@ -42,7 +45,7 @@ export function compareWithCommit(wanted: string | undefined, folder: string): C
   const after = synthesizeNow().map(asSnapshot);
   requireFreshSnapshots(base, snapshots, folder);
   const before = stacksBefore(snapshots.templates, after, snapshots.stackSettings);
-  // The default base stays where it is until the declaration is pushed, which must not leave the guard off meanwhile.
+  // The default base does not move until a `never-deployed` line is pushed. Later commits must still be guarded.
   const declared = wanted === undefined ? supersededDeclaration(base, folder) : undefined;
   if (declared === undefined) return { base, snapshots, comparison: compareStacks({ before, after }, accepted) };
   const later = readBase(declared, folder);
@@ -81,7 +84,7 @@ function findRefusals(times: TwoTimes, { losses }: Changes): readonly Refusal[] 
   ];
 }
 
-/** A stack without stateful resources can move. */
+/** Rejects moving a stack to another account, unless the stack is stateless. */
 function refusedMove(stack: AssembledStack, account: string): readonly Refusal[] {
   if (resourcesOf([stack]).every(({ resource }) => lostWith(resource.Type) === undefined)) return [];
   return [

@@ -1,4 +1,4 @@
-/** The order in which stacks are deployed and deleted, so that none takes away what another one still imports. */
+/** Orders stack deploys and deletions so that no export is removed while another stack still imports it. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 import { type References, readReferences } from './stack-references.ts';
@@ -6,16 +6,16 @@ import { isSameStack, type TwoTimes } from './two-times.ts';
 
 type ByStack = ReadonlyMap<string, References>;
 
-/** Stacks that can be deployed, or deleted, one after the other without a look at any other. */
+/** A batch of stacks that can be deployed, or deleted, independently of each other. */
 export interface Wave {
   readonly act: 'deploy' | 'delete';
   readonly stacks: readonly AssembledStack[];
 }
 
 /**
- * Deploys come as early as they can, and deletions as late: what machines still use goes last.
- * @param times of one environment.
- * @returns undefined where stacks wait for each other in a circle.
+ * Schedules deploys as early and deletions as late as possible, so that resources still in use are removed last.
+ * @param times the stacks of one environment.
+ * @returns undefined if the dependencies are circular.
  */
 export function deployOrder(times: TwoTimes): readonly Wave[] | undefined {
   const [before, after] = [readReferences(times.before), readReferences(times.after)];
@@ -39,13 +39,13 @@ export function deployOrder(times: TwoTimes): readonly Wave[] | undefined {
   return waves;
 }
 
-/** @param all the stacks of the app, of which a pattern may name those that do not change. */
+/** Returns a wave's shell commands. @param all every stack of the app, to ensure that wildcards match only the wave. */
 export function commandsOf({ act, stacks }: Wave, all: readonly AssembledStack[]): readonly string[] {
   if (act === 'delete') return stacks.flatMap(deletionCommands);
   return [`npx cdk deploy --exclusively ${selectors(stacks, all).join(' ')}`];
 }
 
-/** Deletes one stack, whether or not the app still has it. */
+/** Returns AWS CLI commands that delete a stack, which also work after it is removed from the CDK app. */
 export function deletionCommands({ name, region, terminationProtection }: AssembledStack): readonly string[] {
   const place = `--region ${region} --stack-name ${name}`;
   return [
@@ -57,7 +57,7 @@ export function deletionCommands({ name, region, terminationProtection }: Assemb
   ];
 }
 
-/** Names of stacks; a pattern for a layer that is there in each region. */
+/** Returns stack names, or a wildcard if all stacks of a layer are included. */
 function selectors(stacks: readonly AssembledStack[], all: readonly AssembledStack[]): readonly string[] {
   return [...Map.groupBy(stacks, ({ environment, layer }) => `${environment}-*-${layer}`)].flatMap(([pattern, own]) => {
     const [first] = own;
@@ -68,7 +68,7 @@ function selectors(stacks: readonly AssembledStack[], all: readonly AssembledSta
   });
 }
 
-/** Deployed stacks that import what a stack will no longer export. */
+/** Lists the deployed stacks that import an export which this stack removes. */
 export function usersOfGone(name: string, before: ByStack, after: ByStack): readonly string[] {
   const old = before.get(name);
   if (old === undefined) return [];
@@ -77,7 +77,7 @@ export function usersOfGone(name: string, before: ByStack, after: ByStack): read
   return importersOf(old, gone, before);
 }
 
-/** Stacks that import one of some exports of another. Exports are known in one region. */
+/** Lists the stacks that import any of the named exports. Exports are regional. */
 export function importersOf({ stack }: References, names: readonly string[], all: ByStack): readonly string[] {
   if (names.length === 0) return [];
   return [...all.values()]
@@ -86,7 +86,7 @@ export function importersOf({ stack }: References, names: readonly string[], all
     .map((other) => other.stack.name);
 }
 
-/** Stacks from which a stack will take something that they do not give yet. */
+/** Lists the stacks that must first deploy a new export or output that this stack uses. */
 function newSources(name: string, before: ByStack, after: ByStack): readonly string[] {
   const next = after.get(name);
   if (next === undefined) return [];

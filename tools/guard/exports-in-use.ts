@@ -1,4 +1,4 @@
-/** Exports that would go, or change, while a deployed stack imports them: CloudFormation refuses both. */
+/** Detects exports that are removed or changed while a deployed stack imports them. CloudFormation rejects both. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { type AssembledStack, keyOf, referredId, type TemplateValue } from '../../operator/assembly.ts';
@@ -9,14 +9,16 @@ import { readReferences } from './stack-references.ts';
 import { environmentOf, type TwoTimes, timesOfEnvironment } from './two-times.ts';
 import { onlyWatches } from './watching-stacks.ts';
 
-/** @param losses says which resources are replaced: an export of one gets another value, though its template does not say it. */
+/**
+ * @param losses identifies replaced resources, whose exported values change even though the template's output does not.
+ */
 export function refusedExports(times: TwoTimes, losses: readonly Loss[]): readonly Refusal[] {
   const replaced = new Set(losses.filter(({ fate }) => fate === 'is replaced').map(({ resource }) => resource));
   const [before, after] = [readReferences(times.before), readReferences(times.after)];
   return [...before.values()].flatMap((old): readonly Refusal[] => {
     const { name } = old.stack;
     const now = after.get(name)?.exports;
-    // A stack that the app no longer has stays as it is deployed.
+    // A stack that is removed from the app stays deployed, with its exports.
     if (now === undefined) return [];
     const kept = [...old.exports.keys()].filter((one) => now.has(one));
     const isReplaced = (one: string) =>
@@ -34,13 +36,16 @@ export function refusedExports(times: TwoTimes, losses: readonly Loss[]): readon
   });
 }
 
-/** `Ref` and `Fn::GetAtt` may give the same id of one resource. */
+/**
+ * Whether an export's value differs. `Ref` and `Fn::GetAtt` on the same resource may yield the same id, so they count
+ * as equal.
+ */
 function isOther(from: TemplateValue | undefined, to: TemplateValue | undefined): boolean {
   const id = referredId(from);
   return !isDeepStrictEqual(from, to) && (id === undefined || id !== referredId(to));
 }
 
-/** What to deploy and delete so that nobody imports any more what a stack takes away; undefined where no order does. */
+/** Returns the commands that remove all imports of the stack's dropped exports, or undefined if no order works. */
 function commandsBefore(stack: AssembledStack, times: TwoTimes): readonly string[] | undefined {
   const order = deployOrder(timesOfEnvironment(times, environmentOf(stack)));
   const until = order?.findIndex(({ stacks }) => stacks.some(({ name }) => name === stack.name));
@@ -50,13 +55,13 @@ function commandsBefore(stack: AssembledStack, times: TwoTimes): readonly string
 function goneRefusal(name: string, users: readonly AssembledStack[], commands: readonly string[] | undefined): Refusal {
   return {
     resource: name,
-    what: `no longer exports what ${importing(users)}`,
-    why: 'CloudFormation keeps an export for as long as a deployed stack imports it.',
+    what: `removes an export that ${importing(users)}`,
+    why: 'CloudFormation cannot delete an export while a deployed stack imports it.',
     ...(commands === undefined
       ? {
           way: [
-            "Keep the exports for one deploy, by the stack's `exportValue`, so that those who import them can stop.",
-            'Deploy, take `exportValue` away, and deploy again.',
+            "Keep the exports for one deploy with the stack's `exportValue`, so that the other stacks can drop their imports.",
+            'Deploy, remove `exportValue`, and deploy again.',
           ],
         }
       : { way: [], commands, isMatterOfOrder: true as const }),
@@ -71,25 +76,25 @@ interface ExportChange {
 const REPLACED: ExportChange = {
   verb: 'replaces',
   way: [
-    'Leave what stands, and add the new one beside it: a zone with a `slot` of its own, a resource with an id of its own. Deploy.',
-    'Take the old one away, and deploy again.',
+    'Keep the old resource and add the new one next to it (a zone with a new `slot`, or a resource with a new id). Deploy.',
+    'Remove the old resource and deploy again.',
   ],
 };
 const OTHER_VALUE: ExportChange = {
   verb: 'changes the value of',
-  way: ['Leave the value as it is, and export the new one under another name.'],
+  way: ['Keep the old value, and export the new one under another name.'],
 };
 
 function changedRefusal(name: string, users: readonly AssembledStack[], { verb, way }: ExportChange): Refusal {
   return {
     resource: name,
-    what: `${verb} what ${importing(users)}`,
-    why: 'CloudFormation changes no export that a deployed stack imports.',
+    what: `${verb} an export that ${importing(users)}`,
+    why: 'CloudFormation cannot update an export while a deployed stack imports it.',
     ...(users.every(onlyWatches) ? { way: [], commands: users.flatMap(deletionCommands) } : { way }),
   };
 }
 
-/** By layer: who imports is in the same region. */
+/** Names the importers by layer only, since they are always in the exporter's region. */
 function importing(users: readonly AssembledStack[]): string {
   const layers = users.map(({ layer, name }) => `\`${layer ?? name}\``);
   return users.length === 1 ? `stack ${layers[0]} imports` : `stacks ${layers.join(', ')} import`;

@@ -1,4 +1,4 @@
-/** Changes of properties that a service refuses on what stands, though the type of the resource can be updated. */
+/** Detects property changes that AWS rejects on an existing resource, even though its type supports updates. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { keyOf, members, type Properties, type TemplateValue } from '../../operator/assembly.ts';
@@ -8,19 +8,19 @@ import { type Pair, pairsOf, type TwoTimes } from './two-times.ts';
 
 type Reason = Omit<Refusal, 'resource'>;
 
-/** What each type refuses. From AWS's documentation of the type in CloudFormation and of the service's own call. */
+/** Rules by resource type, based on the CloudFormation and service API documentation. */
 const RULES: Readonly<Record<string, (pair: Pair) => readonly Reason[]>> = {
   'AWS::EC2::Volume': (pair) => [
     ...shrinkingVolume(pair),
     ...fixed(pair, {
-      why: 'EC2 makes a volume with it and never changes it.',
-      way: 'Leave it as it is. A volume with another value is another volume, under another id, and an empty one.',
+      why: 'EC2 cannot change this property of an existing volume.',
+      way: 'Keep the old value. A different value requires a new, empty volume with a new logical id.',
     }),
   ],
   'AWS::KMS::Key': (pair) =>
     fixed(pair, {
-      why: 'CloudFormation fails rather than replace a key, with which all that it sealed would be lost.',
-      way: 'Leave it as it is, and make a new key under another id beside it.',
+      why: 'CloudFormation fails instead of replacing the key, which would make all data encrypted with it unreadable.',
+      way: 'Keep the old value, and add a new key with a new logical id.',
     }),
   'AWS::OpenSearchService::Domain': (pair) => [...olderEngine(pair), ...encryptionSwitchedOff(pair)],
 };
@@ -36,7 +36,7 @@ export function refusedProperties(times: TwoTimes): readonly Refusal[] {
 function shrinkingVolume({ former, old, now, stack }: Pair): readonly Reason[] {
   const [from, to] = [old, now].map(({ Size: size }) => Number(size));
   if (from === undefined || to === undefined || !(to < from)) return [];
-  // Only what outlives its stack cannot simply be made anew.
+  // Recreating the environment is an option only if the volume is not retained.
   const isKept = former.DeletionPolicy === 'Retain';
   return [
     {
@@ -46,7 +46,7 @@ function shrinkingVolume({ former, old, now, stack }: Pair): readonly Reason[] {
         `Leave its size at ${from} GiB or more.`,
         ...(isKept || stack.environment === undefined
           ? []
-          : [`Or delete the environment and deploy it anew: \`npm run destroy -- ${stack.environment}\`.`]),
+          : [`Or delete and redeploy the environment: \`npm run destroy -- ${stack.environment}\`.`]),
       ],
     },
   ];
@@ -74,8 +74,8 @@ function olderEngine({ resource, old, now }: Pair): readonly Reason[] {
     {
       what: `changes its engine from ${from} to ${to}`,
       why: isOlder
-        ? 'OpenSearch Service upgrades a domain and never takes it back.'
-        : 'Without EnableVersionUpgrade in its UpdatePolicy CloudFormation would replace the domain.',
+        ? 'OpenSearch Service cannot downgrade a domain.'
+        : 'Without EnableVersionUpgrade in its UpdatePolicy, CloudFormation would replace the domain.',
       way: [isOlder ? `Leave the engine at ${from} or newer.` : 'Set EnableVersionUpgrade.'],
     },
   ];
@@ -85,9 +85,9 @@ function encryptionSwitchedOff({ resource, old, now }: Pair): readonly Reason[] 
   return fixedProperties(resource.Type)
     .filter((name) => isEnabled(old, name) && !isEnabled(now, name))
     .map((name) => ({
-      what: `loses its ${name}`,
-      why: 'OpenSearch Service never switches the encryption of a domain off.',
-      way: ['Leave it on.'],
+      what: `disables ${name}`,
+      why: 'OpenSearch Service cannot disable encryption on a domain.',
+      way: ['Keep it enabled.'],
     }));
 }
 

@@ -5,7 +5,7 @@ import type { Environment } from '../../regions/schema.ts';
 /** By environment, the settings that `picl-idp logs init` applies, by their path in `shape.twoRegions`. */
 export type OperatorSettings = Readonly<Record<string, Readonly<Record<string, number>>>>;
 
-/** Below the snapshots' folder. */
+/** Relative to the snapshots directory. */
 export const OPERATOR_SETTINGS_FILE = 'operator-settings.json';
 
 export function operatorSettingsOf(environments: readonly Environment[]): OperatorSettings {

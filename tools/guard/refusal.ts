@@ -1,25 +1,28 @@
-/** What must not be deployed as it is, since AWS would refuse it or something would break, and the way that works. */
+/** The guard's finding for a change that must not be deployed as it is. */
 
-/** Something that CloudFormation or a service will not do, whatever the account, or that would break what runs. */
+/** A change that AWS would reject in any account, or that would break the running system. */
 export interface Refusal {
-  /** The resource, as in `prod-us-east-1-data/RingRing1NodeVolume`, or a stack that still exports what others import. */
+  /** A resource key, such as `prod-us-east-1-data/RingRing1NodeVolume`, or a stack name. */
   readonly resource: string;
-  /** What would happen to it, for example `shrinks from 200 to 100 GiB`: alike for all resources that fare alike. */
+  /**
+   * The change, for example `shrinks from 200 to 100 GiB`. Omits the resource name, so that equal findings can be
+   * merged.
+   */
   readonly what: string;
   readonly why: string;
-  /** Steps that reach the same end, or say what to leave as it is; none where `commands` are enough. */
+  /** The workaround, as steps. Empty if `commands` is sufficient. */
   readonly way: readonly string[];
-  /** What to run first, so that these very sources can be deployed. Without it the sources have to change. */
+  /** Commands that make the change deployable when run first. If absent, the change itself must be revised. */
   readonly commands?: readonly string[];
-  /** Whether AWS would do it, and something would break. */
+  /** Set if AWS would apply the change but it would break the system. */
   readonly isBreaking?: true;
-  /** Whether `commands` deploy a part of the change before the rest. */
+  /** Set if `commands` deploys part of the change before the rest. */
   readonly isMatterOfOrder?: true;
   /** Whether `regions/accepted-changes.txt` accepts it. */
   readonly isAccepted?: true;
 }
 
-/** Whether the sources have to change before they can be deployed. */
+/** Whether the change must be revised before it can be deployed. */
 export function isBlocking({ commands, isAccepted }: Pick<Refusal, 'commands' | 'isAccepted'>): boolean {
   return commands === undefined && isAccepted !== true;
 }

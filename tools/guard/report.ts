@@ -1,15 +1,15 @@
-/** What the guard says, for people. */
+/** Formats the guard's result as text. */
 
 import { ACCEPTED_FILE } from './accepted.ts';
 import { type Changes, type Loss, RETAINED_TEXT, type StackSummary } from './changes.ts';
 import type { Refusal } from './refusal.ts';
 
 interface Verdict extends Changes {
-  /** The commit that was compared with. */
+  /** The base commit. */
   readonly base: string;
-  /** Stateful resources that would be lost, without `--accept`. */
+  /** Losses of stateful resources that were not accepted. */
   readonly refused: readonly Loss[];
-  /** What AWS would refuse, or what would break, without `--accept`. */
+  /** Rejected or breaking changes that were not accepted. */
   readonly refusedByAws: readonly Refusal[];
   readonly acceptedRefusals: readonly Refusal[];
   /** Environments that were not compared, because the change declares them never deployed. */
@@ -18,7 +18,7 @@ interface Verdict extends Changes {
 
 const HOW_TO_ACCEPT = `To accept a change in CI, add a line to ${ACCEPTED_FILE}: "accept NAME", or "never-deployed ENVIRONMENT" before its first deploy (docs/review.md).`;
 
-/** Lines, the worst first. */
+/** Returns the report's lines, most severe findings first. */
 export function reportLines(verdict: Verdict): readonly string[] {
   const { base, losses, stacks, refused, refusedByAws, acceptedRefusals, neverDeployed } = verdict;
   const accepted = losses.filter((loss) => loss.lost !== undefined && !refused.includes(loss));
@@ -27,16 +27,16 @@ export function reportLines(verdict: Verdict): readonly string[] {
   const kept = refused.filter(({ isRetained }) => isRetained === true);
   return [
     ...section('Stateful resources that would be lost', gone.flatMap(statefulLines)),
-    ...section('Stateful resources that no stack would have any more', kept.flatMap(statefulLines)),
+    ...section('Stateful resources that would be orphaned', kept.flatMap(statefulLines)),
     ...section(
-      'Changes that AWS would refuse',
+      'Changes that AWS would reject',
       refusedByAws.filter(({ isBreaking }) => isBreaking !== true).flatMap(refusalLines),
     ),
     ...section(
-      'Changes that AWS would make, and that would break something',
+      'Breaking changes that AWS would apply',
       refusedByAws.filter(({ isBreaking }) => isBreaking === true).flatMap(refusalLines),
     ),
-    ...section('Stateful resources that are meant to be lost', accepted.flatMap(statefulLines)),
+    ...section('Accepted losses of stateful resources', accepted.flatMap(statefulLines)),
     ...section(
       'Accepted changes',
       acceptedRefusals.map(({ resource, what }) => `${resource} ${what}`),
@@ -55,7 +55,7 @@ function section(title: string, lines: readonly string[]): readonly string[] {
 
 function statefulLines(loss: Loss): readonly string[] {
   const consequence = loss.isRetained === true ? RETAINED_TEXT : `lost: ${loss.lost}.`;
-  return [lossLine(loss), `  ${consequence} If that is meant: --accept ${loss.resource}`];
+  return [lossLine(loss), `  ${consequence} If this is intended: --accept ${loss.resource}`];
 }
 
 function refusalLines({ resource, what, why, way, commands }: Refusal): readonly string[] {
@@ -66,7 +66,9 @@ function refusalLines({ resource, what, why, way, commands }: Refusal): readonly
 function lossLine({ resource, type, fate, because, movedTo }: Loss): string {
   const reason = because.length > 0 ? ` because of ${because.join(', ')}` : '';
   const moved =
-    movedTo === undefined ? '' : `; ${movedTo} seems to be the same under another id, which is another resource`;
+    movedTo === undefined
+      ? ''
+      : `; it appears to be renamed to ${movedTo}, which CloudFormation treats as a new resource`;
   return `${resource} (${type}) ${fate}${reason}${moved}`;
 }
 

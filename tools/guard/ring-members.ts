@@ -1,4 +1,7 @@
-/** Changes of Cassandra nodes that would break the cluster: a node that is removed, or a setting that is fixed for a node's life. */
+/**
+ * Detects changes that would break the Cassandra cluster: removing a node, changing its identity, or lowering
+ * replication.
+ */
 
 import type { VolumeConfig } from '../../app/cassandra-node/configuration/volume.ts';
 import { NODE_TAG, VOLUME_TAG } from '../../lib/names.ts';
@@ -14,7 +17,10 @@ import { scriptOf } from '../topology/user-data.ts';
 import type { Refusal } from './refusal.ts';
 import { environmentOf, type TwoTimes } from './two-times.ts';
 
-/** What a node writes to its volume at its first start and checks at every later one. The type keeps this list complete. */
+/**
+ * Settings that a node records on its volume at first start and verifies at every restart. The type keeps this list
+ * complete.
+ */
 const FIXED_FOR_LIFE: Readonly<
   Record<Exclude<keyof VolumeConfig, 'RING_NODE_DATA_FOLDER' | 'RING_NODE_VOLUME'>, string>
 > = {
@@ -35,7 +41,10 @@ export interface RingMember {
   readonly settings: Readonly<Record<string, string>>;
 }
 
-/** The Cassandra nodes of stacks. Reads templates directly, so that it works for commits that the topology model cannot read. */
+/**
+ * Lists the stacks' Cassandra nodes. Reads templates directly, so it also works for commits that the topology model
+ * cannot parse.
+ */
 export function ringMembers(stacks: readonly AssembledStack[]): readonly RingMember[] {
   return resourcesOf(stacks, 'AWS::EC2::Volume').flatMap((volume) => {
     const { stack, resource } = volume;
@@ -79,7 +88,7 @@ export function replicasAdded({ old, now }: RingChanges['kept'][number]): number
   return Number(now.settings['RING_NODE_REPLICATION_FACTOR']) - Number(old.settings['RING_NODE_REPLICATION_FACTOR']);
 }
 
-/** @param times of one environment. @returns nothing for an environment that is removed as a whole. */
+/** @param times the stacks of one environment. @returns no findings if the entire environment is removed. */
 export function refusedRingChanges(times: TwoTimes): readonly Refusal[] {
   if (times.after.length === 0) return [];
   const changes = ringChanges(times);
@@ -103,7 +112,7 @@ function removalRefusal(member: RingMember, changes: RingChanges): Refusal {
   return { ...refusal, way, commands: [`npx picl-idp ring remove ${environment} --node ${member.name}`] };
 }
 
-/** Why `ring remove` would refuse, and what to do instead. */
+/** Explains why `ring remove` would fail and what to do instead. Returns undefined if it would succeed. */
 function removalObstacle({ settings, volume }: RingMember, { removed, kept }: RingChanges): string | undefined {
   if (removed.length > 1) {
     return 'Remove one node per change, since `ring remove` needs all other nodes healthy. For a region that is lost, see `ring remove --region` in docs/ring-operation.md.';
@@ -111,7 +120,7 @@ function removalObstacle({ settings, volume }: RingMember, { removed, kept }: Ri
   const isInRack = ({ old }: RingChanges['kept'][number]) =>
     old.volume.stack.region === volume.stack.region && old.settings['RING_NODE_RACK'] === settings['RING_NODE_RACK'];
   if (settings['RING_NODE_HOLDS'] === 'claims' || kept.some(isInRack)) return undefined;
-  return '`ring remove` refuses the only node of a rack. Add another node to its zone in a change of its own first.';
+  return '`ring remove` cannot remove the only node of a rack. First add another node to its zone in a separate change.';
 }
 
 function identityRefusals({ old, now }: RingChanges['kept'][number]): readonly Refusal[] {
@@ -134,7 +143,7 @@ function replicationRefusals(pair: RingChanges['kept'][number]): readonly Refusa
     {
       resource: keyOf(now.launch ?? now.volume),
       what: 'plans fewer replicas in its data center',
-      why: 'No command lowers the replication of a running cluster, and `cluster init` refuses a cluster that differs from its plan.',
+      why: 'No command lowers the replication factor of a running cluster, and `cluster init` rejects a cluster that differs from its plan.',
       way: ['Leave `replicationFactor` and the witness region as they are.'],
       isBreaking: true,
     },

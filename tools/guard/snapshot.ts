@@ -1,4 +1,4 @@
-/** Snapshots of templates for review: one file a stack, in which hashes that change with every release are masked. */
+/** Creates and parses template snapshots: one file per stack, with release-dependent hashes masked. */
 
 import { readdirSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -8,10 +8,10 @@ import { isSourceName } from '../source-files.ts';
 import { OPERATOR_SETTINGS_FILE, type OperatorSettings } from './operator-settings.ts';
 
 export const SNAPSHOTS = 'test/stacks/snapshots';
-/** In each folder of templates: the `StackSettings` of its stacks. */
+/** Each snapshot directory has this file, which holds the `StackSettings` of its stacks. */
 const STACKS_FILE = 'stacks.json';
 
-/** What a deploy applies to a stack besides its template. */
+/** Stack settings that a deploy applies in addition to the template. */
 export type StackSettings = Pick<AssembledStack, 'account' | 'terminationProtection' | 'tags' | 'executionRoleArn'>;
 
 /** The snapshots of one commit. Older commits have only templates. */
@@ -23,18 +23,18 @@ export interface Snapshots {
   readonly operatorSettings: OperatorSettings | undefined;
 }
 
-/** SHA-256, by which releases, images and assets are known. */
+/** The SHA-256 hashes that identify releases, images and assets. */
 const HASH = /\b[0-9a-f]{64}\b/g;
-/** Names of images and of their parts end in the beginning of a hash; those of baked images go on with the date of the bake. */
+/** Image Builder resource names end in a hash prefix. In AMI names, the bake date follows the hash. */
 const NAME_OF_IMAGE_PART = /\b(picl-idp-[a-z]+-(?:service|ring)-(?:[a-z-]+-)?)[0-9a-f]{16}\b/g;
 const NAME_OF_BAKED_IMAGE = /\b(picl-idp-[a-z]+-(?:service|ring)-)[0-9a-f]{12}(?=-\{\{)/g;
 
-/** Masks the hashes of what machines run, and nothing else: account ids, AMI ids and the CDK's own logical ids stay. */
+/** Masks content hashes only. Account ids, AMI ids and logical ids are preserved. */
 export function maskHashes(text: string): string {
   return text.replace(HASH, '<hash>').replace(NAME_OF_IMAGE_PART, '$1<hash>').replace(NAME_OF_BAKED_IMAGE, '$1<hash>');
 }
 
-/** The text of each snapshot by its path below `SNAPSHOTS`: the templates in the order of the assembly, then the stacks' settings. */
+/** Returns snapshot contents by path relative to `SNAPSHOTS`: templates in assembly order, then stack settings. */
 export function snapshotsOf(stacks: readonly AssembledStack[]): ReadonlyMap<string, string> {
   const settings = [...Map.groupBy(stacks, (stack) => dirname(snapshotPath(stack)))].map(([folder, own]) => {
     const byName = Object.fromEntries(own.map((stack) => [stack.name, stackSettingsOf(stack)]));
@@ -52,12 +52,12 @@ export function stackSettingsOf({
   return { account, terminationProtection, tags, executionRoleArn };
 }
 
-/** The stack with its template as a snapshot has it, so that a release alone is no change. */
+/** Masks the stack's template like a snapshot, so that a new release alone is not reported as a change. */
 export function asSnapshot(stack: AssembledStack): AssembledStack {
   return { ...stack, template: JSON.parse(snapshotText(stack)) as Template };
 }
 
-/** @param files texts by their path below `SNAPSHOTS`. @throws Error that names a file which is not JSON, or not a template. */
+/** @param files contents by path relative to `SNAPSHOTS`. @throws Error if a file is not JSON or not a template. */
 export function parseSnapshots(files: ReadonlyMap<string, string>): Snapshots {
   const templates = new Map<string, Template>();
   const stackSettings = new Map<string, StackSettings>();
@@ -95,7 +95,7 @@ function snapshotText({ template: { Rules: rules = {}, ...sections } }: Assemble
   return `${maskHashes(JSON.stringify(template, null, 1))}\n`;
 }
 
-/** Paths below a folder, sorted; none when it is not there. */
+/** Lists a directory's files recursively, sorted. Returns `[]` if it does not exist. */
 export function filesBelow(folder: string): readonly string[] {
   try {
     return readdirSync(folder, { recursive: true, withFileTypes: true })

@@ -1,18 +1,18 @@
-/** What stacks export, and what they take from others. */
+/** Extracts cross-stack references (exports, imports and output reads) from templates. */
 
 import { type AssembledStack, members, type TemplateValue } from '../../operator/assembly.ts';
 
 export interface References {
   readonly stack: AssembledStack;
-  /** The values of its exports by their names. */
+  /** Exported values by export name. */
   readonly exports: ReadonlyMap<string, TemplateValue>;
-  /** Names of the exports that it imports. */
+  /** Export names that the stack imports. */
   readonly imports: ReadonlySet<string>;
-  /** Outputs of stacks, in whatever region, that it reads while it is deployed: `STACK/OUTPUT`. */
+  /** Outputs that the stack reads at deploy time with `Fn::GetStackOutput`, from any region, as `STACK/OUTPUT`. */
   readonly reads: ReadonlySet<string>;
 }
 
-/** By the name of the stack. */
+/** Returns each stack's references, keyed by stack name. */
 export function readReferences(stacks: readonly AssembledStack[]): ReadonlyMap<string, References> {
   return new Map(stacks.map((stack) => [stack.name, referencesOf(stack)]));
 }
@@ -38,7 +38,7 @@ function exportsOf({ template }: AssembledStack): References['exports'] {
   );
 }
 
-/** Tells every member of every object in a value. */
+/** Calls the callback for every field of every nested object. */
 function visit(value: TemplateValue, onMember: (name: string, value: TemplateValue) => void): void {
   if (typeof value !== 'object' || value === null) return;
   for (const [name, inner] of Object.entries(value)) {

@@ -1,53 +1,56 @@
-/** Types of resources that no deploy can restore, each with what is lost. */
+/** Lists the stateful resource types, whose data a redeploy cannot restore. */
 
 interface Stateful {
-  /** What goes with it. */
+  /** Describes what is lost when the resource is deleted. */
   readonly lost: string;
   /**
-   * Properties that CloudFormation will not change on what stands: it fails, or makes another one. Its published
-   * specification does not say so of these; the documentation of each does. From memory.
+   * Immutable properties: changing one fails or replaces the resource. CloudFormation's published specification does
+   * not mark them, but their documentation does. Written from memory.
    */
   readonly fixed?: readonly string[];
 }
 
 const STATEFUL: Readonly<Record<string, Stateful>> = {
-  'AWS::Backup::BackupVault': { lost: 'the backups in it' },
-  'AWS::EC2::EIP': { lost: 'the address that names lead to, or that others let in' },
+  'AWS::Backup::BackupVault': { lost: 'its backups' },
+  'AWS::EC2::EIP': { lost: 'the IP address that DNS records or allowlists refer to' },
   'AWS::EC2::NetworkInterface': {
-    lost: 'the address by which a machine is known to its neighbours and in the seeds of the ring',
+    lost: "the instance's fixed IP address, which its peers and the Cassandra seed list use",
   },
   'AWS::EC2::Volume': {
-    lost: 'what the machine has on its disk',
+    lost: 'the data on the volume',
     fixed: ['AvailabilityZone', 'AvailabilityZoneId', 'Encrypted', 'KmsKeyId', 'SnapshotId', 'SourceVolumeId'],
   },
   'AWS::KMS::Key': {
-    lost: 'whatever it sealed or signs, for good',
+    lost: 'all data encrypted with the key and the ability to sign with it, permanently',
     fixed: ['KeySpec', 'KeyUsage', 'MultiRegion', 'Origin'],
   },
-  'AWS::KMS::ReplicaKey': { lost: 'whatever it sealed or signs in its region' },
-  'AWS::Logs::LogGroup': { lost: 'the lines in it' },
+  'AWS::KMS::ReplicaKey': { lost: 'the ability to decrypt or sign with the key in its region' },
+  'AWS::Logs::LogGroup': { lost: 'its logs' },
   'AWS::OpenSearchService::Domain': {
-    lost: 'the lines in it, and the dashboards that people made',
+    lost: 'its logs and any dashboards that users created',
     fixed: ['EncryptionAtRestOptions', 'NodeToNodeEncryptionOptions'],
   },
-  'AWS::Route53::HostedZone': { lost: 'its names, among them those that no template wrote, and its name servers' },
-  'AWS::S3::Bucket': { lost: 'the objects in it, or its deletion fails because of them' },
-  'AWS::SES::EmailIdentity': { lost: 'its proof of ownership: no mail leaves until a new one is found' },
-  'AWS::SNS::Topic': { lost: 'who listens: people have to confirm again before an alarm reaches them' },
-  'AWS::SQS::Queue': { lost: 'what waits in it' },
+  'AWS::Route53::HostedZone': {
+    lost: 'its name servers and DNS records, including records created outside the templates',
+  },
+  'AWS::S3::Bucket': { lost: 'its objects, unless they make the deletion fail' },
+  'AWS::SES::EmailIdentity': { lost: 'its verification: no email is sent until the identity is verified again' },
+  'AWS::SNS::Topic': { lost: 'its subscriptions: subscribers get no alarms until they confirm again' },
+  'AWS::SQS::Queue': { lost: 'its queued messages' },
   'AWS::SecretsManager::Secret': {
-    lost: 'its value, at once: CloudFormation leaves no days in which to recover it',
+    lost: 'its value, immediately: CloudFormation deletes secrets without a recovery window',
   },
 };
-// Left out on purpose: certificates prove themselves again by DNS; images are made again from what is committed; peerings,
-// balancers, groups and subnets hold nothing, and what stands in them is in the table itself.
+// Deliberately omitted: certificates are revalidated through DNS, and images are rebuilt from source. Peering
+// connections, load balancers, groups and subnets hold no data, and the stateful resources inside them are listed
+// above.
 
-/** What is lost with a resource of a type; undefined for one that a deploy makes again. */
+/** Describes what is lost with a resource of this type, or returns undefined if the type is stateless. */
 export function lostWith(type: string): string | undefined {
   return STATEFUL[type]?.lost;
 }
 
-/** The properties of a type that cannot change on the resource that stands. */
+/** Lists the properties that cannot change on an existing resource of this type. */
 export function fixedProperties(type: string): readonly string[] {
   return STATEFUL[type]?.fixed ?? [];
 }

@@ -1,4 +1,4 @@
-/** Names that a change would give to a new resource while an old one still has them. */
+/** Detects new resources whose unique name is still in use by an old resource. */
 
 import {
   type AssembledStack,
@@ -16,7 +16,7 @@ import type { TwoTimes } from './two-times.ts';
 import { isInName, NAMED_TYPES, type TakenName, takenNames } from './unique-names.ts';
 import { onlyWatches } from './watching-stacks.ts';
 
-/** @param losses says which resources are replaced, and because of which properties. */
+/** @param losses identifies the replaced resources and the properties that force each replacement. */
 export function refusedNames({ before, after }: TwoTimes, losses: readonly Loss[]): readonly Refusal[] {
   const replaced = new Map(losses.filter(({ fate }) => fate === 'is replaced').map((loss) => [loss.resource, loss]));
   const old = resourcesByKey(before);
@@ -42,11 +42,14 @@ export function refusedNames({ before, after }: TwoTimes, losses: readonly Loss[
   });
 }
 
-/** Whether the old resource is gone when the new one is made: within a stack never, since CloudFormation makes first and deletes last. */
+/**
+ * Whether the old resource is deleted before the new one is created. Never true within a stack, because CloudFormation
+ * creates before it deletes.
+ */
 function isFreeInTime(holder: StackResource, place: StackResource, after: readonly AssembledStack[]): boolean {
   if (holder.stack.name === place.stack.name) return false;
   const next = after.find(({ name }) => name === holder.stack.name);
-  // A stack that the app no longer has stays deployed.
+  // A stack that is removed from the app stays deployed.
   if (next === undefined || isRetained(holder.resource)) return false;
   return isDeployedBefore(next.name, place.stack, after);
 }
@@ -64,42 +67,39 @@ function refusalOf(place: StackResource, holder: StackResource, { called, isOver
     isOverwritten === true
       ? {
           resource,
-          why: `The new one takes the place of the old one, and is gone when CloudFormation deletes the old one: the ${called} is left with none.`,
+          why: `The new resource overwrites the old one and is removed when CloudFormation deletes the old one, so the ${called} is left with none.`,
           isBreaking: true as const,
         }
       : {
           resource,
-          why: `CloudFormation makes the new one before it deletes the old one, whose ${called} is taken until then.`,
+          why: `CloudFormation creates the new resource before it deletes the old one, so the ${called} is still in use.`,
         };
   if (holder.stack.name === place.stack.name && onlyWatches(holder.stack)) {
     const commands = deletionCommands(holder.stack);
-    return { ...shared, what: `is replaced by one of the same ${called}`, way: [], commands };
+    return { ...shared, what: `is replaced by a resource with the same ${called}`, way: [], commands };
   }
   if (resource === keyOf(holder)) {
     return {
       ...shared,
-      what: `is replaced by one of the same ${called}`,
-      way: [`Give the new one another ${called}.`, 'Or take it away, deploy, bring it back, and deploy again.'],
+      what: `is replaced by a resource with the same ${called}`,
+      way: [`Give the new resource a different ${called}.`, 'Or remove it, deploy, add it back, and deploy again.'],
     };
   }
   if (holder.stack.name === place.stack.name) {
     return {
       ...shared,
-      what: `takes the ${called} of \`${holder.id}\``,
-      way: [
-        'Leave its logical id as it is.',
-        'Or take it away, deploy, bring it back under the new id, and deploy again.',
-      ],
+      what: `reuses the ${called} of \`${holder.id}\``,
+      way: ['Keep its old logical id.', 'Or remove it, deploy, add it back under the new id, and deploy again.'],
     };
   }
   const hasMoved = holder.stack.layer === place.stack.layer && holder.stack.region !== place.stack.region;
   return {
     ...shared,
-    what: `takes a ${called} that \`${holder.stack.name}\` has`,
-    why: `The ${called} is taken for as long as the other stack has it.`,
+    what: `reuses a ${called} from \`${holder.stack.name}\``,
+    why: `The ${called} is unavailable while the other stack uses it.`,
     way: [
       hasMoved
-        ? `Leave ${holder.stack.region} the first region: what an environment has only once stands there.`
+        ? `Keep ${holder.stack.region} as the first region, which holds the environment's singleton resources.`
         : `Leave it in \`${holder.stack.name}\`.`,
     ],
   };

@@ -1,4 +1,4 @@
-/** The stacks of a commit as its snapshots have them, beside those of the current sources; and what is there at both times. */
+/** Pairs the stacks and resources of the base commit (`before`) with those of the working tree (`after`). */
 
 import { isDeepStrictEqual } from 'node:util';
 import {
@@ -20,7 +20,7 @@ export interface TwoTimes {
   readonly after: readonly AssembledStack[];
 }
 
-/** A resource as it is now, and as it was. */
+/** A resource together with its previous version. */
 export interface Pair extends StackResource {
   readonly former: Resource;
   /** The properties of `former`. */
@@ -29,16 +29,16 @@ export interface Pair extends StackResource {
   readonly now: Properties;
 }
 
-/** The name under which the stacks that bake images for all environments are reported. */
+/** The pseudo-environment under which the shared image-baking stacks are reported. */
 export const RELEASES = 'releases';
 const STACK_NAME = /^([a-z0-9]+)-([a-z]{2}(?:-[a-z]+)+-\d)(?:-(.+))?$/;
 const ACCOUNTS = /\barn:aws[a-z-]*:[a-z0-9-]+:[a-z0-9-]*:(\d{12}):/g;
 const NO_ACCOUNT = '000000000000';
 
 /**
- * The stacks of a commit, from its snapshots.
- * @param templates by the name of their stack.
- * @param recorded by the name of their stack. Older commits have none, so their settings are derived from their templates.
+ * Reconstructs a commit's stacks from its snapshots.
+ * @param templates keyed by stack name.
+ * @param recorded stack settings, keyed by stack name. Older commits have none, so they are derived from the templates.
  */
 export function stacksBefore(
   templates: Templates,
@@ -55,7 +55,7 @@ export function stacksBefore(
       mostNamedAccount(ownTemplates) ??
       after.find((stack) => environmentOf(stack) === environment)?.account ??
       NO_ACCOUNT;
-    // Those commits protected the stacks that bake images, and the environments that retain their data.
+    // In older commits, the image-baking stacks and environments that retain data had termination protection.
     const terminationProtection =
       environment === RELEASES || ownTemplates.some(({ Resources: all }) => Object.values(all).some(isRetained));
     return own.map((part) => {
@@ -76,7 +76,7 @@ function mostNamedAccount(templates: readonly Template[]): string | undefined {
   return most?.[0];
 }
 
-/** Whether a deploy of one over the other would change nothing. */
+/** Whether both the templates and the stack settings are equal. */
 export function isSameStack(before: AssembledStack | undefined, after: AssembledStack | undefined): boolean {
   if (before === undefined || after === undefined) return false;
   return (
@@ -85,7 +85,10 @@ export function isSameStack(before: AssembledStack | undefined, after: Assembled
   );
 }
 
-/** Resources that are there at both times: all, or those of some types. One whose type has changed is another resource. */
+/**
+ * Lists the resources that exist before and after, optionally filtered by type. A changed type counts as a different
+ * resource.
+ */
 export function pairsOf({ before, after }: TwoTimes, ...types: readonly string[]): readonly Pair[] {
   const all = resourcesByKey(before, ...types);
   return resourcesOf(after, ...types).flatMap((place) => {
@@ -95,12 +98,12 @@ export function pairsOf({ before, after }: TwoTimes, ...types: readonly string[]
   });
 }
 
-/** The environment of a stack, or `releases` for the stacks that bake images for all. */
+/** Returns a stack's environment, or `releases` for the shared image-baking stacks. */
 export function environmentOf({ environment }: Pick<AssembledStack, 'environment'>): string {
   return environment ?? RELEASES;
 }
 
-/** @param name as `environmentOf` has it. */
+/** Filters both sides to one environment. @param name a result of `environmentOf`. */
 export function timesOfEnvironment({ before, after }: TwoTimes, name: string): TwoTimes {
   const own = (stacks: readonly AssembledStack[]) => stacks.filter((stack) => environmentOf(stack) === name);
   return { before: own(before), after: own(after) };

@@ -1,4 +1,4 @@
-/** By what a service knows a resource, so that no two can have the same: a name, an address, or the only place of its kind in a parent. */
+/** Uniqueness constraints by resource type: a name, an address, or a one-per-parent attachment. */
 
 import {
   type AssembledStack,
@@ -12,15 +12,15 @@ import {
 import type { Values } from '../topology/values.ts';
 
 interface Name {
-  /** What people call it. */
+  /** The label used in messages. */
   readonly called: string;
-  /** The properties that make it up. */
+  /** The properties that together must be unique. */
   readonly of: readonly string[];
-  /** A list of which each item is taken by itself. */
+  /** A list property whose items must each be unique. */
   readonly each?: string;
-  /** Whether a resource has one. @default - each one has */
+  /** Whether the constraint applies to a resource. @default - always */
   readonly isGiven?: (properties: Properties) => boolean;
-  /** Whether the service lets a second one take the place of the first, and then deletes both with the first. */
+  /** Set if a duplicate silently overwrites the original, so that deleting the original removes both. */
   readonly isOverwritten?: true;
 }
 
@@ -31,7 +31,10 @@ const overwritten = (called: string, property: string, isList = false): Name => 
   isOverwritten: true,
 });
 
-/** From AWS's documentation of each type, and of the service's own call; that of policies, firewalls and of all that EC2 has once is recalled. */
+/**
+ * Based on the CloudFormation and service API documentation. The entries for policies, WAF and EC2's one-per-parent
+ * resources were written from memory.
+ */
 const NAMES: Readonly<Record<string, Name | readonly Name[]>> = {
   'AWS::Backup::BackupVault': name('BackupVaultName'),
   'AWS::Budgets::Budget': name('Budget.BudgetName'),
@@ -47,14 +50,14 @@ const NAMES: Readonly<Record<string, Name | readonly Name[]>> = {
   'AWS::EC2::SubnetRouteTableAssociation': { called: 'subnet', of: ['SubnetId'] },
   'AWS::EC2::VPCEndpoint': [
     {
-      called: 'private name',
+      called: 'private DNS name',
       of: ['VpcId', 'ServiceName'],
       isGiven: ({ PrivateDnsEnabled: isPrivate }) => isPrivate === true,
     },
     { called: 'route', of: ['ServiceName'], each: 'RouteTableIds' },
   ],
   'AWS::EC2::VPCGatewayAttachment': { called: 'network', of: ['VpcId'] },
-  'AWS::EC2::VPCPeeringConnection': { called: 'pair of networks', of: ['VpcId', 'PeerVpcId'] },
+  'AWS::EC2::VPCPeeringConnection': { called: 'pair of VPCs', of: ['VpcId', 'PeerVpcId'] },
   'AWS::ElasticLoadBalancingV2::Listener': { called: 'port', of: ['LoadBalancerArn', 'Port'] },
   'AWS::ElasticLoadBalancingV2::ListenerRule': { called: 'priority', of: ['ListenerArn', 'Priority'] },
   'AWS::ImageBuilder::DistributionConfiguration': name('Name'),
@@ -80,29 +83,29 @@ const NAMES: Readonly<Record<string, Name | readonly Name[]>> = {
   'AWS::WAFv2::IPSet': name('Name', 'Scope'),
   'AWS::WAFv2::LoggingConfiguration': { called: 'firewall', of: ['ResourceArn'] },
   'AWS::WAFv2::WebACL': name('Name', 'Scope'),
-  'AWS::WAFv2::WebACLAssociation': overwritten('balancer', 'ResourceArn'),
+  'AWS::WAFv2::WebACLAssociation': overwritten('load balancer', 'ResourceArn'),
 };
-/** Properties that a name may lack. */
+/** Properties that may be absent from a unique key. */
 const OPTIONAL = ['SetIdentifier', 'CidrIp', 'FromPort', 'ToPort', 'LogGroupName', 'LogDestination'];
-/** Types whose names are taken in all regions at once. */
+/** Types whose names are unique across regions. */
 const GLOBAL = ['AWS::Budgets::Budget', 'AWS::Route53::RecordSet', 'AWS::S3::Bucket'];
-/** Snapshots mask the hashes of releases: two names that end in one may differ. */
+/** Snapshots mask release hashes, so two names that contain the mask may really differ. */
 const MASKED = '<hash>';
 
 export const NAMED_TYPES = Object.keys(NAMES);
 
-/** A name that is taken in one place. */
+/** A unique name that a resource occupies in one account and region. */
 export interface TakenName extends Pick<Name, 'called' | 'isOverwritten'> {
-  /** Equal for two resources that cannot stand beside each other. */
+  /** Equal for two resources that cannot coexist. */
   readonly key: string;
 }
 
-/** Whether a property is part of what makes a resource unique, so that its change makes room for the new one. */
+/** Whether a property is part of the unique key. If so, a replacement caused by changing it does not conflict. */
 export function isInName({ Type: type }: Resource, property: string): boolean {
   return namesFor(type).some(({ of, each }) => of.includes(property) || each === property);
 }
 
-/** The names that a resource has, with their places; of a secret also those of its copies in other regions. */
+/** Lists the unique names that a resource occupies, including those of a secret's replicas in other regions. */
 export function takenNames(place: StackResource, values: Values): readonly TakenName[] {
   return namesFor(place.resource.Type).flatMap((one) => keysOf(one, place, values).map((key) => ({ ...one, key })));
 }
@@ -121,7 +124,7 @@ function keysOf({ called, of, each, isGiven }: Name, place: StackResource, value
     if (value !== undefined) return textOf(value, stack, values);
     return isOptional(path) ? '' : undefined;
   });
-  // Where a part is missing, AWS makes a name up.
+  // AWS generates a unique name if the template gives none.
   if (parts.includes(undefined)) return [];
   const own = each === undefined ? [''] : items(properties[each]).map((item) => textOf(item, stack, values));
   const texts = own.map((item) => [...parts, item].join(' ')).filter((text) => !text.includes(MASKED));
@@ -130,7 +133,7 @@ function keysOf({ called, of, each, isGiven }: Name, place: StackResource, value
   return regions.flatMap((region) => texts.map((text) => [type, called, stack.account, region, text].join(' ')));
 }
 
-/** A rule names one kind of peer. */
+/** A security group rule sets only one of its peer properties. */
 function isOptional(property: string): boolean {
   return OPTIONAL.includes(property) || /^(Source|Destination)/.test(property);
 }
@@ -144,7 +147,7 @@ function textOf(value: TemplateValue, stack: AssembledStack, values: Values): st
   try {
     return values.text(value, stack);
   } catch (error) {
-    // What refers to something that is not there is somebody else's finding.
+    // Dangling references are reported elsewhere.
     if (error instanceof RangeError) return JSON.stringify(value);
     throw error;
   }

@@ -1,11 +1,11 @@
-/** Stacks that can be deleted and come back with the next deploy, while everything that they watch goes on. */
+/** Identifies monitoring-only stacks, which can be deleted and redeployed without affecting the service. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 
-/** Alarms, whom they tell, and what is looked at. */
+/** Resource types for alarms, notifications and health checks. */
 const WATCHING = /^AWS::(CloudWatch|SNS|Budgets)::|^AWS::Route53::HealthCheck$/;
 
-/** Whether a stack holds only what watches others, and nobody imports anything of it. What is lost is who listens to its topics. */
+/** Whether a stack has only monitoring resources and no exports. Deleting it loses only its SNS subscriptions. */
 export function onlyWatches({ template }: AssembledStack): boolean {
   const isUsed = Object.values(template.Outputs ?? {}).some(({ Export: exported }) => exported !== undefined);
   return !isUsed && Object.values(template.Resources).every(({ Type: type }) => WATCHING.test(type));

@@ -1,4 +1,4 @@
-/** Machine images as EC2 knows them in a region. */
+/** Looks up and validates AMIs in one region. */
 
 import { DescribeImagesCommand, type EC2Client, type Image } from '@aws-sdk/client-ec2';
 import { imageTags, RELEASE_OWNER } from '../../lib/image/image-names.ts';
@@ -9,7 +9,7 @@ export interface ImageContent {
   readonly contentHash: string;
 }
 
-/** The newest image of our own of a content that can be started from; undefined when there is none. */
+/** Returns the account's newest available AMI with the given content hash, if any. */
 export async function findBakedAmi(ec2: EC2Client, content: ImageContent): Promise<string | undefined> {
   const tags = Object.entries(imageTags(RELEASE_OWNER, content));
   const { Images: found = [] } = await ec2.send(
@@ -25,7 +25,7 @@ export async function findBakedAmi(ec2: EC2Client, content: ImageContent): Promi
   return newest?.ImageId;
 }
 
-/** Finds an image by a filter on its id: a request by id would fail when the image does not exist. */
+/** Uses a filter, because a request by id fails if the AMI does not exist. */
 export async function describeAmi(ec2: EC2Client, id: string): Promise<Image | undefined> {
   const { Images: found = [] } = await ec2.send(
     new DescribeImagesCommand({ Filters: [{ Name: 'image-id', Values: [id] }] }),
@@ -33,7 +33,7 @@ export async function describeAmi(ec2: EC2Client, id: string): Promise<Image | u
   return found[0];
 }
 
-/** What is wrong with an image that was recorded for a content and an owner: sentences, none when all is right. */
+/** Compares an AMI with its recorded owner and content, and returns one message per mismatch. */
 export function amiFaults(
   image: Image | undefined,
   { kind, contentHash, owner }: ImageContent & { readonly owner: string },

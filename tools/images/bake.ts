@@ -1,4 +1,7 @@
-/** `bake`: runs the pipelines of the release stacks and finds what they made. Begun again, it bakes only what is missing. */
+/**
+ * `bake`: runs the release stacks' Image Builder pipelines and finds the resulting AMIs. A rerun bakes only missing
+ * images.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EC2Client } from '@aws-sdk/client-ec2';
@@ -12,15 +15,15 @@ import { CONTENT_HASH_TAG, releasePipelineArn } from '../../lib/image/image-name
 import type { BakeLocation, ImageKind } from '../../regions/derived.ts';
 import { findBakedAmi, type ImageContent } from './amis.ts';
 
-/** Baking, testing and distributing take some half an hour together; what takes so long is stuck. */
+/** Building, testing and distributing normally take about 30 minutes in total. */
 const BAKE_MS_MAX = 2 * 3_600_000;
-/** States in which an image stays. */
+/** Terminal image states. */
 const ENDED = ['AVAILABLE', 'FAILED', 'CANCELLED', 'DEPRECATED', 'DELETED', 'DISABLED'];
 
 export interface BakeParts {
   readonly ec2Of: (region: string) => EC2Client;
   readonly imageBuilderOf: (region: string) => ImagebuilderClient;
-  /** Between two looks at a bake. Milliseconds. */
+  /** The interval between status checks. */
   readonly pollMs: number;
   readonly log: (line: string) => void;
 }
@@ -32,8 +35,8 @@ interface BakeOptions {
 }
 
 /**
- * Bakes every image that is not there yet, all at once, and waits for them.
- * @returns what went wrong, as sentences that begin with region and kind; none when every image is there.
+ * Bakes all missing images in parallel and waits for them.
+ * @returns one error message per failed bake, prefixed with its region and kind.
  */
 export async function bakeImages(parts: BakeParts, { locations, contentHashes }: BakeOptions): Promise<string[]> {
   const jobs = locations.flatMap(({ account, region, kinds }) =>
@@ -49,11 +52,11 @@ export async function bakeImages(parts: BakeParts, { locations, contentHashes }:
 interface BakedAmis {
   /** Image ids by region. */
   readonly amis: Readonly<Record<string, string>>;
-  /** Regions where that kind is baked, and where no such image is. */
+  /** Regions that should have the image but do not. */
   readonly missing: readonly string[];
 }
 
-/** The images of a content that stand where releases bake. */
+/** Finds the AMIs with the given content in every region that bakes that kind. */
 export async function bakedAmis(
   { ec2Of }: Pick<BakeParts, 'ec2Of'>,
   locations: readonly BakeLocation[],
@@ -79,7 +82,7 @@ async function bakeImage(parts: BakeParts, job: BakeJob): Promise<void> {
   const { region, kind, contentHash } = job;
   const standing = await findBakedAmi(ec2Of(region), job);
   if (standing !== undefined) {
-    log(`${region} ${kind}: ${standing} is there already`);
+    log(`${region} ${kind}: ${standing} already exists`);
     return;
   }
   const imageBuilder = imageBuilderOf(region);
@@ -93,7 +96,7 @@ async function bakeImage(parts: BakeParts, job: BakeJob): Promise<void> {
   const { imageBuildVersionArn } = await imageBuilder.send(
     new StartImagePipelineExecutionCommand({ imagePipelineArn }),
   );
-  if (imageBuildVersionArn === undefined) throw new Error('Image Builder began no image');
+  if (imageBuildVersionArn === undefined) throw new Error('Image Builder did not start a build');
   await waitForImage(parts, { ...job, imageBuildVersionArn });
 }
 
@@ -112,9 +115,7 @@ async function waitForImage(
     if (status === 'AVAILABLE') return;
     if (ENDED.includes(status)) throw new Error(`the bake ended as ${status}: ${reason ?? 'no reason given'}`);
     if (Date.now() > deadline)
-      throw new Error(
-        `the bake must end within ${BAKE_MS_MAX / 60_000} minutes and is ${status}: ${imageBuildVersionArn}`,
-      );
+      throw new Error(`the bake is still ${status} after ${BAKE_MS_MAX / 60_000} minutes: ${imageBuildVersionArn}`);
     await sleep(pollMs);
   }
 }

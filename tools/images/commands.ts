@@ -1,4 +1,4 @@
-/** The commands of `npm run release` that deal with machine images: bake, verify and record. */
+/** The AMI subcommands of `npm run release`: `bake`, `verify` and `record`. */
 
 import { EC2Client } from '@aws-sdk/client-ec2';
 import { ImagebuilderClient } from '@aws-sdk/client-imagebuilder';
@@ -21,22 +21,22 @@ import { verifyImages } from './verify.ts';
 
 const POLL_MS = 30_000;
 
-/** @param root the project's folder, from which the program must run. */
+/** @param root the project root, which must be the working directory. */
 export function addImageCommands(program: Command, root: string): void {
   program
     .command('bake')
-    .description('Bakes the machine images in every region where releases bake, and records them once all are there.')
+    .description('Bakes the AMIs in every release region, and records them once they exist in all regions.')
     .option('--region <region...>', 'bake in these regions only')
     .action(({ region }: { region?: readonly string[] }) => orRefuse(program, bake(root, region)));
   program
     .command('verify')
-    .description('Compares each recorded image with its owner, state and tags in its region.')
+    .description('Checks the owner, state and tags of each recorded AMI.')
     .action(() => orRefuse(program, verify(root)));
   program
     .command('record')
-    .description('Records images of these sources that were baked elsewhere. All others are recorded by their bake.')
-    .option('--service <region=ami...>', 'service image of a region, for each region', readAmi, {})
-    .option('--ring <region=ami...>', 'ring image of a region, for each region', readAmi, {})
+    .description('Records AMIs that were baked elsewhere from the current sources. `bake` records its own AMIs.')
+    .option('--service <region=ami...>', 'the service AMI for each region', readAmi, {})
+    .option('--ring <region=ami...>', 'the Cassandra AMI for each region', readAmi, {})
     .action((given: { service: AmisByRegion; ring: AmisByRegion }) => orRefuse(program, record(root, given)));
 }
 
@@ -65,7 +65,7 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
   for (const fault of faults) printLine(fault);
   if (faults.length > 0) process.exitCode = 1;
 
-  // A kind is recorded once its image exists in every region, also when an earlier run baked it.
+  // Record a kind once its AMI exists in every region, even if an earlier run baked it.
   const complete: Record<ImageKind, AmisByRegion> = { service: {}, ring: {} };
   const outcomes: string[] = [];
   for (const kind of IMAGE_KINDS) {
@@ -79,12 +79,12 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
   for (const outcome of outcomes) printLine(outcome);
 }
 
-/** Images belong to the account that bakes them; environments could not use those of another one. */
+/** An AMI belongs to the account that bakes it, so environments could not launch one baked in the wrong account. */
 async function checkAccount(locations: readonly BakeLocation[]): Promise<void> {
   const account = locations[0]?.account;
   const sts = new STSClient({ region: locations[0]?.region ?? 'us-east-1' });
   const { Account: got } = await sts.send(new GetCallerIdentityCommand({}));
-  if (got !== account) throw new Error(`credentials must be of account ${account}, which bakes, got ${got}`);
+  if (got !== account) throw new Error(`credentials must be for the baking account ${account}, got ${got}`);
 }
 
 async function verify(root: string): Promise<void> {
@@ -105,11 +105,11 @@ async function verify(root: string): Promise<void> {
 async function record(root: string, given: Readonly<Record<ImageKind, AmisByRegion>>): Promise<void> {
   const isGiven = (kind: ImageKind) => Object.keys(given[kind]).length > 0;
   if (!IMAGE_KINDS.some(isGiven)) {
-    printLine('nothing to record: a bake records its images; ids of others are given by --service and --ring');
+    printLine('nothing to record: `bake` records its own AMIs; pass other AMI ids with --service and --ring');
     return;
   }
   recordImages(root, loadEnvironmentsWithoutImages(), given);
-  for (const kind of IMAGE_KINDS) printLine(`${kind}: ${isGiven(kind) ? 'recorded' : 'as before'}`);
+  for (const kind of IMAGE_KINDS) printLine(`${kind}: ${isGiven(kind) ? 'recorded' : 'unchanged'}`);
 }
 
 function readAmi(text: string, previous: AmisByRegion): AmisByRegion {
@@ -117,7 +117,7 @@ function readAmi(text: string, previous: AmisByRegion): AmisByRegion {
   if (region === undefined || ami === undefined)
     throw new InvalidArgumentError('It must be REGION=AMI, for example us-east-1=ami-0123456789abcdef0.');
   if (isPlaceholderImage(ami)) throw new InvalidArgumentError(`${ami} is a placeholder, not an image.`);
-  if (previous[region] !== undefined) throw new InvalidArgumentError(`It gives ${region} twice.`);
+  if (previous[region] !== undefined) throw new InvalidArgumentError(`${region} is given twice.`);
   return { ...previous, [region]: ami };
 }
 

@@ -1,9 +1,9 @@
-/** Which commit images hold, and how many more these sources have to put into them, as git knows it. */
+/** Uses git to find the commit that an image is built from, and how far the sources have moved since. */
 
 import { tryGit } from '../git.ts';
 import { SHAPING_TOOLS } from '../release-inputs.ts';
 
-/** What changes with the content of images. Of `lib/image` the rest says how they are baked. */
+/** Paths that affect image contents. The rest of `lib/image` only affects how images are baked. */
 const IN_IMAGES = [
   'app',
   ...['steps', 'component-document.ts', 'machine-image.ts', 'pins.ts'].map((name) => `lib/image/${name}`),
@@ -11,14 +11,14 @@ const IN_IMAGES = [
   ...SHAPING_TOOLS,
 ];
 
-/** The commit that the sources of images are at; undefined where some are not committed, or git does not know them. */
+/** Returns HEAD, or undefined if the image sources have uncommitted changes or are not in a git repository. */
 export function committedSources(root: string): string | undefined {
   return tryGit(root, 'status', '--porcelain', '--', ...IN_IMAGES) === ''
     ? tryGit(root, 'rev-parse', 'HEAD')
     : undefined;
 }
 
-/** How many commits since then would change images; undefined when git does not know that commit, as in a shallow clone. */
+/** Counts the later commits that affect images. Returns undefined if the commit is unknown, as in a shallow clone. */
 export function commitsSince(root: string, commit: string): number | undefined {
   const count = tryGit(root, 'rev-list', '--count', `${commit}..HEAD`, '--', ...IN_IMAGES);
   return count === undefined ? undefined : Number(count);

@@ -1,4 +1,4 @@
-/** The images that the sources as they are would give: their content is known without building a release. */
+/** Computes the image content hashes of the working tree without building a release. */
 
 import { imagesOf } from '../../lib/image/machine-image.ts';
 import { RELEASE_ID_CHARACTERS } from '../../lib/image/start-image.ts';
@@ -9,20 +9,20 @@ import { committedSources } from './commits.ts';
 import type { BakedRelease } from './recorded-file.ts';
 
 /**
- * @param root the project's folder, from which the program must run.
+ * @param root the project root, which must be the working directory.
  * @param sharedWith other accounts that may launch the images.
- * @returns content hashes, 64 hexadecimal digits, by kind of image.
+ * @returns a 64-digit hex content hash per image kind.
  */
 export function currentContentHashes(
   root: string,
   sharedWith: readonly string[] = [],
 ): Readonly<Record<ImageKind, string>> {
-  // Only the hash of a release is part of an image's content; its folder would be read by a deploy.
+  // The content hash depends only on the release hash. Only a deploy reads the release directory.
   const { service, ring } = imagesOf({ folder: '', contentHash: hashReleaseInputs(root) }, sharedWith);
   return { service: service.contentHash, ring: ring.contentHash };
 }
 
-/** The release in these images. @param root as above. */
+/** Describes the release that the working tree would bake. @param root the project root. */
 export function currentRelease(root: string): BakedRelease {
   const commit = committedSources(root);
   return {

@@ -1,4 +1,4 @@
-/** Adds images of the current sources to the record: after a bake, or by `record` for images that were baked elsewhere. */
+/** Records AMIs of the current sources in `regions/recorded-images.json`, for the `bake` and `record` commands. */
 
 import { imagesOfNodes } from '../../regions/baked-images.ts';
 import { accountsSharingImages, bakeLocations, IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';
@@ -9,9 +9,10 @@ import { readRecordedImages, withNewest, writeRecordedImages } from './recorded-
 export type AmisByRegion = Readonly<Record<string, string>>;
 
 /**
- * Writes the record. Does not check that the images have the content of these sources: `verify` does.
- * @param given a kind without any id stays as it is.
- * @throws RangeError unless a kind has an id for exactly the regions that launch it, or if an image that a Cassandra node launches would be replaced.
+ * Writes the record. Use `verify` to check that the AMIs really match the sources.
+ * @param given AMI ids by kind. A kind without ids is left unchanged.
+ * @throws RangeError if a kind's regions differ from those that launch it, or if an AMI that a Cassandra node uses
+ * would be replaced.
  */
 export function recordImages(
   root: string,

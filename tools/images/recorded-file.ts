@@ -1,4 +1,4 @@
-/** The files of recorded images and their releases: read, changed by pure functions, and written so that a reviewer sees what changed. */
+/** Reads and writes the recorded images and their release files, formatted for readable diffs. */
 
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,9 +12,11 @@ import {
 } from '../../regions/schema.ts';
 
 const FILE = 'regions/recorded-images.json';
-/** What the release of these sources reads. Templates do not say defaults, and reviewers must see them change. */
+/**
+ * A snapshot of the current release's settings. Templates omit defaults, so this file shows reviewers when one changes.
+ */
 export const SETTINGS_SNAPSHOT = 'test/stacks/settings.json';
-/** As many as an operator may want to go back to. */
+/** How many images are kept for rollbacks. */
 const IMAGES_KEPT = 3;
 /** As in biome.json. */
 const LINE_WIDTH = 120;
@@ -23,15 +25,14 @@ export function readRecordedImages(root: string): RecordedImages {
   return withoutPlaceholders(recordedImagesSchema.parse(JSON.parse(readFileSync(join(root, FILE), 'utf8'))));
 }
 
-/** A release as its machines name it, and what it reads. */
+/** A release's id, as its instances report it, and the settings and schema that it expects. */
 export interface BakedRelease {
   readonly id: string;
   readonly reads: RecordedRelease;
 }
 
 /**
- * Replaces the record of images. Files of releases follow it: that of a new image is written before, those that no image has any more
- * are removed.
+ * Replaces the image record. Writes the new release's file first, and afterwards removes unreferenced release files.
  */
 export function writeRecordedImages(root: string, recorded: RecordedImages, { id, reads }: BakedRelease): void {
   const named = [FIRST_RELEASE, ...Object.values(recorded).flatMap((images) => images.map(releaseIn))];
@@ -43,12 +44,12 @@ export function writeRecordedImages(root: string, recorded: RecordedImages, { id
   for (const other of Object.keys(readReleaseFiles(root))) if (!named.includes(other)) rmSync(releaseFile(root, other));
 }
 
-/** What a release reads as a file has it: one setting a line, for whoever reads the diff. */
+/** Serializes a release with one setting per line, for readable diffs. */
 export function releaseText(reads: RecordedRelease): string {
   return `${formatted(reads).replaceAll(/\{\s+("default": .*)\s+\}/g, '{ $1 }')}\n`;
 }
 
-/** JSON as the project's formatter writes it: a list of strings goes on one line where it fits. */
+/** Formats JSON like Biome, which keeps a string array on one line if it fits. */
 function formatted(value: unknown): string {
   return JSON.stringify(value, null, 2).replaceAll(/^ +"\w+": \[[^\]{]*\],?$/gm, (list) => {
     const line = list.replaceAll(/\n\s+/g, ' ').replace('[ ', '[').replace(' ]', ']');
@@ -60,16 +61,17 @@ function releaseFile(root: string, id: string): string {
   return join(root, RELEASES_FOLDER, `${id}.json`);
 }
 
-/** Atomically: a reader sees the old content or the new one. */
+/** Replaces a file atomically. */
 function replaceFile(file: string, text: string): void {
   writeFileSync(`${file}.new`, text);
   renameSync(`${file}.new`, file);
 }
 
 /**
- * Puts an image first among those of its kind, and drops those of another account. The last three are kept, and older ones in use.
- * An entry with the same content is replaced; if it is in use it keeps its position, which decides what unpinned nodes launch.
- * @param inUse the ids that Cassandra nodes launch from.
+ * Prepends an image and drops images owned by another account. Keeps the newest three, plus any older ones in use.
+ * An entry with the same content hash is replaced. If it is in use it keeps its position, which determines the AMI of
+ * unpinned nodes.
+ * @param inUse the AMI ids that Cassandra nodes launch from.
  */
 export function withNewest(
   images: readonly RecordedImage[],

@@ -1,4 +1,4 @@
-/** How far these sources are ahead of what an environment runs. */
+/** Measures how far the working tree is ahead of the release that an environment runs. */
 
 import { bakedServiceImage } from '../../regions/baked-images.ts';
 import type { Environments } from '../../regions/environments.ts';
@@ -7,17 +7,17 @@ import type { Environment } from '../../regions/schema.ts';
 import { commitsSince } from './commits.ts';
 
 export interface ReleaseLag {
-  /** The release of its services, as they name it at `/__version__`. */
+  /** The release id that the services report at `/__version__`. */
   readonly release: string;
-  /** Undefined where it was baked from sources that were not committed. */
+  /** Undefined if the release was baked from uncommitted sources. */
   readonly commit: string | undefined;
-  /** Commits that a bake would ship; undefined when git does not know. */
+  /** The number of commits that a new bake would ship, or undefined if unknown. */
   readonly commitsAhead: number | undefined;
 }
 
 /**
- * @param root the project's folder.
- * @returns undefined for an environment whose deploys bake these sources themselves, or whose service image is not baked yet.
+ * @param root the project root.
+ * @returns undefined if the environment bakes images during deploys, or has no service image yet.
  */
 export function releaseLag(
   root: string,

@@ -1,4 +1,4 @@
-/** `verify`: whether the images that are recorded are what the record says, asked of EC2 in every region. */
+/** `verify`: checks every recorded AMI against EC2 in its region. */
 
 import type { EC2Client } from '@aws-sdk/client-ec2';
 import { IMAGE_KINDS } from '../../regions/derived.ts';
@@ -6,13 +6,13 @@ import type { RecordedImages } from '../../regions/schema.ts';
 import { amiFaults, describeAmi } from './amis.ts';
 
 interface VerifiedImage {
-  /** Where it stands in the record, for example `service[0].amis.us-east-1`. */
+  /** The AMI's path in the record, for example `service[0].amis.us-east-1`. */
   readonly path: string;
   readonly ami: string;
   readonly faults: readonly string[];
 }
 
-/** Compares each recorded image with its owner, state and tags. Throws what EC2 throws. */
+/** Checks the owner, state and tags of each recorded AMI. EC2 errors propagate. */
 export async function verifyImages(
   recorded: RecordedImages,
   ec2Of: (region: string) => EC2Client,

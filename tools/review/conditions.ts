@@ -1,4 +1,4 @@
-/** What AWS takes or refuses depending on the time or the account, which templates do not tell. */
+/** Finds changes that may fail depending on timing or account state, which the templates do not show. */
 
 import { type AssembledStack, members, type Properties } from '../../operator/assembly.ts';
 import { machineGroups } from '../../operator/machines.ts';
@@ -13,7 +13,7 @@ export interface Condition {
   readonly where: string;
 }
 
-/** Properties of a volume that EC2 changes while it is in use. */
+/** Volume properties that EC2 modifies in place. */
 const VOLUME_PROPERTIES = ['Size', 'Iops', 'Throughput', 'VolumeType'];
 
 export function conditionsOf(
@@ -38,7 +38,7 @@ function changedVolumes(comparison: Comparison): readonly Condition[] {
   );
   if (changed.length === 0) return [];
   const names = namesText(changed.map(({ id, resource, stack }) => nameOfResource(id, resource, stack)));
-  const what = `The volumes of ${names} change in place: EC2 refuses when one of them was changed within the last six hours.`;
+  const what = `The volumes of ${names} are modified in place. EC2 rejects this if a volume was modified within the last six hours.`;
   return [{ what, where: placesText(changed, comparison.after) }];
 }
 
@@ -46,7 +46,7 @@ function shrinkingSearch(comparison: Comparison): readonly Condition[] {
   const size = (properties: Properties) => Number(members(properties['EBSOptions'])['VolumeSize'] ?? 0);
   const changed = pairsOf(comparison, 'AWS::OpenSearchService::Domain').filter(({ old, now }) => size(now) < size(old));
   if (changed.length === 0) return [];
-  const what = 'The search domain gets smaller volumes: OpenSearch Service refuses when the lines in it do not fit.';
+  const what = "The OpenSearch domain's volumes shrink. OpenSearch Service rejects this if the stored logs do not fit.";
   return [{ what, where: placesText(changed, comparison.after) }];
 }
 
@@ -55,12 +55,12 @@ function moreProcessors({ name, before, after }: ReviewedEnvironment) {
     const [stack] = group;
     const [from, to] = [before.filter((one) => one.region === region), group].map(processors);
     if (stack === undefined || from === undefined || to === undefined || from === 0 || to <= from) return [];
-    const text = `Machines may need up to ${to} vCPUs in a region, ${from} before. EC2 starts none above the account's quota: \`npx picl-idp doctor ${name}\` compares.`;
+    const text = `Instances may need up to ${to} vCPUs per region (previously ${from}). Check the account's EC2 quota with \`npx picl-idp doctor ${name}\`.`;
     return [{ text, stack }];
   });
 }
 
-/** At the largest size of every group. Types that we know nothing of count as none. */
+/** Sums the vCPUs of all groups at maximum size. Unknown instance types count as zero. */
 function processors(stacks: readonly AssembledStack[]): number {
   return machineGroups(stacks).reduce(
     (sum, { instanceType, machinesMax }) => sum + machinesMax * (INSTANCE_TYPES[instanceType]?.vcpus ?? 0),

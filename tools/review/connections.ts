@@ -1,4 +1,4 @@
-/** Who may open a connection to whom: what a change allows and what it no longer allows. */
+/** Finds the network connections that a change allows or no longer allows. */
 
 import { endName, type Flow } from '../topology/flows.ts';
 import type { ReviewedEnvironment } from './environments.ts';
@@ -15,7 +15,7 @@ export interface ConnectionChange {
 
 interface Connection extends Omit<ConnectionChange, 'where' | 'change'> {
   readonly environment: string;
-  /** A region, or the way from one to another. */
+  /** A region, or `SOURCE to DESTINATION` for a cross-region connection. */
   readonly place: string;
 }
 
@@ -42,7 +42,9 @@ function connectionOf({ from, to, fromPort, toPort, rules }: Flow, environment: 
   };
 }
 
-/** Connections that the others lack, each with all of its places. Why it is allowed is no part of it. */
+/**
+ * Returns the connections that are missing from `others`, merged across regions. Rule descriptions are not compared.
+ */
 function differing(
   connections: readonly Connection[],
   others: readonly Connection[],

@@ -1,8 +1,8 @@
-/** The costs of a review as a table of Markdown. */
+/** Formats a review's cost changes as a Markdown table. */
 
 import type { CostChange } from './costs.ts';
 
-/** Groups that change by less are in the sum alone. Dollars a month. */
+/** Smaller changes (dollars per month) appear only in the total. */
 const SHOWN_MIN = 1;
 
 export function costTable(costs: readonly CostChange[]): readonly string[] {

@@ -1,8 +1,8 @@
-/** What an environment costs a month before and after a change, and by what it changes. */
+/** Compares an environment's monthly cost before and after a change. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 import type { CostLine } from '../../operator/cost/lines.ts';
-import { dollarsOf } from '../../operator/cost/lines.ts';
+import { dollarsOf, groupTitle } from '../../operator/cost/lines.ts';
 import { type EnvironmentCost, priceEnvironment } from '../../operator/cost/price-environment.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 
@@ -15,16 +15,16 @@ interface CostItem {
 
 export interface CostChange {
   readonly environment: string;
-  /** Dollars a month. */
+  /** Dollars per month. */
   readonly before: number;
   readonly after: number;
   /** Largest change first. */
   readonly items: readonly CostItem[];
-  /** Why it could not be priced. */
+  /** Why the estimate is missing or incomplete. */
   readonly unknown?: string;
 }
 
-/** Less than this is no change. Dollars a month. */
+/** Smaller differences (dollars per month) are ignored. */
 const CENTS_MIN = 0.005;
 
 export function costChanges(environments: readonly ReviewedEnvironment[]): readonly CostChange[] {
@@ -34,13 +34,14 @@ export function costChanges(environments: readonly ReviewedEnvironment[]): reado
 function costChange({ name: environment, before, after }: ReviewedEnvironment): CostChange | undefined {
   try {
     const old = price(before);
-    // Traffic is assumed from the number of webheads: more of them bring no more clients.
+    // Keep the request rate constant. It is derived from the webhead count, but more webheads do not bring more
+    // clients.
     const now = price(after, old?.requestsPerSecond);
     const items = costItems(old, now);
     if (items.length === 0) return undefined;
     return { environment, before: old?.dollarsAMonth ?? 0, after: now?.dollarsAMonth ?? 0, items, ...missing(now) };
   } catch (error) {
-    // Templates of an old commit may be written in another way.
+    // An old commit's templates may have an unsupported structure.
     if (!(error instanceof Error)) throw error;
     return { environment, before: 0, after: 0, items: [], unknown: error.message };
   }
@@ -67,7 +68,7 @@ function costItems(before: EnvironmentCost | undefined, after: EnvironmentCost |
         others.some((other) => other.what === line.what && Math.abs(dollarsOf(other) - dollarsOf(line)) < CENTS_MIN);
       const [gone, added] = [old.filter((line) => !isSame(line, now)), now.filter((line) => !isSame(line, old))];
       if (gone.length + added.length === 0) return [];
-      // The dearest line says what it is; the sums have the others.
+      // The label shows only the most expensive line. The totals include all lines.
       const text = (lines: readonly CostLine[]) =>
         lines
           .toSorted((left, right) => dollarsOf(right) - dollarsOf(left))
@@ -75,7 +76,7 @@ function costItems(before: EnvironmentCost | undefined, after: EnvironmentCost |
           .map(amountText)
           .join('') || 'none';
       const sum = (lines: readonly CostLine[]) => lines.reduce((total, line) => total + dollarsOf(line), 0);
-      return [{ what: `${group}: ${text(gone)} -> ${text(added)}`, before: sum(gone), after: sum(added) }];
+      return [{ what: `${groupTitle(group)}: ${text(gone)} -> ${text(added)}`, before: sum(gone), after: sum(added) }];
     })
     .sort((left, right) => Math.abs(right.after - right.before) - Math.abs(left.after - left.before));
 }

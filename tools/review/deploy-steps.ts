@@ -1,4 +1,4 @@
-/** The way to deploy a change: commands in their order, with what to look at between them, and none that it does not need. */
+/** Plans the deploy of a change: only the necessary commands, in order, with the checks to make between them. */
 
 import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../../operator/assembly.ts';
 import type { Comparison } from '../guard/compare.ts';
@@ -24,31 +24,33 @@ import type { SourceChanges } from './sources.ts';
 
 export interface DeployStep {
   readonly commands: readonly string[];
-  /** What to see to before the next step. */
+  /** A note or manual check that precedes the next step. */
   readonly afterwards?: string;
-  /** The account that it sets up, for a step that environments in one account share. */
+  /** Set on account setup steps, which environments in the same account share. */
   readonly account?: string;
 }
 
 export interface DeployParts {
-  /** Without what AWS refuses in any order. */
+  /** Excludes changes that AWS rejects regardless of deploy order. */
   readonly comparison: Comparison;
   readonly machines: readonly MachineChange[];
   readonly sources: SourceChanges;
-  /** Whether the deploy bakes images anew, since their programs changed. Templates do not show it. */
+  /** Whether the deploy bakes new images because the application code changed. Templates do not show this. */
   readonly isBaked: boolean;
-  /** Steps of the ring's schema that the new services need. */
+  /** The Cassandra migrations that the new services need. */
   readonly migrations: readonly string[];
-  /** The commit that was compared with. */
+  /** The base commit. */
   readonly base: string;
 }
 
-/** From so many stacks of a region on, a pattern for all of them reads better; those without a change cost seconds. */
+/**
+ * Above this many stacks in a region, a wildcard is easier to read. Unchanged stacks add only seconds to the deploy.
+ */
 const NAMED_STACKS_MAX = 3;
 const SUBSCRIPTION = 'AWS::SNS::Subscription';
-const NOT_IN_THE_APP = 'no deploy deletes what the app no longer has';
+const NOT_IN_THE_APP = 'cdk deploy does not delete stacks that were removed from the app';
 
-/** @returns nothing where neither the stacks, the baked programs nor the log search of the environment change. */
+/** @returns no steps if the environment's stacks, baked code and OpenSearch setup are all unchanged. */
 export function deploySteps(name: string, parts: DeployParts): readonly DeployStep[] {
   const { comparison, sources, isBaked, base } = parts;
   const times = timesOfEnvironment(comparison, name);
@@ -66,9 +68,9 @@ export function deploySteps(name: string, parts: DeployParts): readonly DeploySt
 }
 
 interface EnvironmentChange extends TwoTimes {
-  /** Those of `after` that are new or changed. */
+  /** The new or changed stacks. */
   readonly stacks: readonly AssembledStack[];
-  /** Those of `before` that the app no longer has. */
+  /** The stacks that were removed from the app. */
   readonly gone: readonly AssembledStack[];
 }
 
@@ -76,7 +78,10 @@ function environmentSteps(name: string, change: EnvironmentChange, parts: Deploy
   const { before, after, gone } = change;
   if (after.every(({ environment }) => environment === undefined)) {
     const commands = ["npm run cdk:release -- deploy 'release-*'"];
-    return [{ commands, afterwards: 'this changes how images are baked, and no instance' }, ...goneSteps(gone)];
+    return [
+      { commands, afterwards: 'this changes how images are baked and affects no running instance' },
+      ...goneSteps(gone),
+    ];
   }
   if (before.length === 0 || (isNeverBaked(before) && !needsBake(after)))
     return [...firstDeploySteps(name, after, parts), ...goneSteps(gone)];
@@ -84,7 +89,10 @@ function environmentSteps(name: string, change: EnvironmentChange, parts: Deploy
   return [...(isNeverBaked(before) ? [{ commands: [], afterwards }] : []), ...updateSteps(name, change, parts)];
 }
 
-/** Also after the first bake, before which only stacks without instances can have been deployed. Every command is idempotent. */
+/**
+ * Also used after the first bake, because only stacks without instances can be deployed before it. Every command is
+ * idempotent.
+ */
 function firstDeploySteps(name: string, after: readonly AssembledStack[], parts: DeployParts): readonly DeployStep[] {
   const times = { before: [], after };
   return [
@@ -101,7 +109,7 @@ function firstDeploySteps(name: string, after: readonly AssembledStack[], parts:
 function updateSteps(name: string, change: EnvironmentChange, parts: DeployParts): readonly DeployStep[] {
   const { comparison, isBaked, migrations, base } = parts;
   const { after, gone } = change;
-  // The bake gives every stack that waits for it another image id.
+  // The bake changes the AMI id in every stack that still has a placeholder.
   const stacks = after.filter((stack) => change.stacks.includes(stack) || needsBake([stack]));
   const refusals = refusalsIn(name, comparison);
   const remade = after.filter((stack) => refusals.some((refusal) => isRemadeFor(refusal, stack)));
@@ -120,7 +128,7 @@ function updateSteps(name: string, change: EnvironmentChange, parts: DeployParts
     ...bakeSteps(after, parts),
     stacks.length === 0
       ? { commands: ['npm run synth'] }
-      : { commands: ['npm run synth', `npx cdk diff ${selector(name, stacks)}`], afterwards: 'read it' },
+      : { commands: ['npm run synth', `npx cdk diff ${selector(name, stacks)}`], afterwards: 'review the diff' },
     ...secretSteps(name, change),
     ...(joinsFirst ? [{ commands: [deployNodes] }, ...joining] : []),
     ...migrationSteps(name, migrations),
@@ -129,7 +137,7 @@ function updateSteps(name: string, change: EnvironmentChange, parts: DeployParts
       : [
           {
             commands: remade.flatMap(deletionCommands),
-            afterwards: 'alarms are back with the next deploy; who gets their mails has to confirm again',
+            afterwards: 'the next deploy recreates the alarms; email subscribers must confirm again',
           },
         ]),
     ...(order === undefined
@@ -147,11 +155,11 @@ function hasNewStack({ before, after }: TwoTimes, layer: string): boolean {
   return after.some((stack) => stack.layer === layer && !before.some(({ name }) => name === stack.name));
 }
 
-/** All stacks, since no template says which ones start from the new images. */
+/** Deploys all stacks, because the templates do not show which ones use the new images. */
 function bakingStep(name: string, look: string): DeployStep {
   return {
     commands: [`npx cdk deploy '${name}-*'`],
-    afterwards: `it bakes images for half an hour first; then ${look}`,
+    afterwards: `the deploy first bakes images for about 30 minutes; then ${look}`,
   };
 }
 
@@ -161,21 +169,21 @@ function abandonedSteps([first]: readonly AssembledStack[]): readonly DeployStep
   return [{ commands: [], afterwards: `the old stacks stay in account ${first.account} until you delete them there` }];
 }
 
-/** For an environment that the app no longer has: only an older commit knows all that belongs to it. */
+/** Steps for an environment that was removed from the app. Only the base commit still describes its resources. */
 function removalSteps(name: string, stacks: readonly AssembledStack[], base: string): readonly DeployStep[] {
   if (stacks.some(({ terminationProtection }) => terminationProtection)) return goneSteps(stacks);
   const commands = atCommit(base, ['npm run synth', `npm run destroy -- ${name}`]);
   return [{ commands, afterwards: `${NOT_IN_THE_APP}: until then ${name} runs and costs money` }];
 }
 
-/** Whether a stack that only watches others is deleted, and deployed again, to make way. */
+/** Whether the workaround is to delete and redeploy this monitoring-only stack. */
 function isRemadeFor({ commands = [], isMatterOfOrder }: Refusal, stack: AssembledStack): boolean {
   return isMatterOfOrder !== true && deletionCommands(stack).every((command) => commands.includes(command));
 }
 
 /**
- * One wave after the other, since a deploy of all at once would be refused.
- * @param stacks.waiting those that need a deploy, even if their templates are unchanged.
+ * Deploys wave by wave, because CloudFormation would reject a single deploy of all stacks.
+ * @param stacks.waiting stacks that need a deploy even if their templates are unchanged.
  */
 function orderSteps(
   order: readonly Wave[],
@@ -190,7 +198,7 @@ function orderSteps(
   });
 }
 
-/** Stacks as the command line of the CDK takes them: by name, or by a pattern. */
+/** Formats stacks for the CDK CLI, as names or a wildcard. */
 function selector(environment: string, stacks: readonly AssembledStack[]): string {
   const regions = [...new Set(stacks.map(({ region }) => region))];
   const layers = [...new Set(stacks.map(({ layer }) => layer))];
@@ -202,7 +210,7 @@ function selector(environment: string, stacks: readonly AssembledStack[]): strin
     : `'${environment}-${regions[0]}-*'`;
 }
 
-/** Region by region where the deploy replaces machines in two of them, so that a bad release is seen in one. */
+/** Deploys one region at a time if instances are replaced in several, so that a bad release affects only one. */
 function regionSteps(
   name: string,
   stacks: readonly AssembledStack[],
@@ -233,7 +241,7 @@ function mailboxSteps({ before, after }: TwoTimes): readonly DeployStep[] {
     return protocol === 'email' && isNew ? [String(endpoint)] : [];
   });
   if (mailboxes.length === 0) return [];
-  const afterwards = `${[...new Set(mailboxes)].join(', ')} gets a mail of AWS for each region, and no alarm before its link is followed`;
+  const afterwards = `${[...new Set(mailboxes)].join(', ')} gets a confirmation email from AWS for each region, and receives no alarms until it is confirmed`;
   return [{ commands: [], afterwards }];
 }
 
@@ -241,21 +249,21 @@ function volumeSteps(times: TwoTimes): readonly DeployStep[] {
   const grown = pairsOf(times, 'AWS::EC2::Volume').filter(({ old, now }) => Number(now['Size']) > Number(old['Size']));
   if (grown.length === 0) return [];
   const afterwards =
-    'volumes have grown; a file system follows when its machine starts, or at once by xfs_growfs (docs/runbook.md, "A ring node does not answer")';
+    'the volumes are larger now; each file system grows when its instance next starts, or immediately with xfs_growfs (see docs/runbook.md)';
   return [{ commands: [], afterwards }];
 }
 
-/** Stacks that the app no longer has: the CDK leaves them, and what they cost. Whoever imports of others goes first. */
+/** Deletes stacks that were removed from the app, importers first. The CDK would leave them running and billed. */
 function goneSteps(gone: readonly AssembledStack[]): readonly DeployStep[] {
   if (gone.length === 0) return [];
   const waves = deployOrder({ before: gone, after: [] }) ?? [{ stacks: gone.toReversed() }];
   return [{ commands: waves.flatMap(({ stacks }) => stacks.flatMap(deletionCommands)), afterwards: NOT_IN_THE_APP }];
 }
 
-/** @param stacks of one environment. */
+/** Returns the check to make after a deploy. @param stacks the stacks of one environment. */
 function lookAt(stacks: readonly AssembledStack[]): string {
   const [dashboard] = resourcesOf(stacks, 'AWS::CloudWatch::Dashboard');
   const name = dashboard?.resource.Properties?.['DashboardName'];
   if (name === undefined) return 'check that you can still sign in';
-  return `look at the dashboard ${name}: requests succeed, and no alarm fires`;
+  return `check the dashboard ${name}: requests succeed, and no alarm fires`;
 }

@@ -1,4 +1,4 @@
-/** The values that differ between two versions of a part of a template, each with its path. */
+/** Diffs two versions of a template value and returns each difference with its path. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { members, type Properties, type TemplateValue } from '../../operator/assembly.ts';
@@ -53,13 +53,13 @@ function fieldsOf(value: TemplateValue | undefined, path: string): Properties | 
   return Object.fromEntries(tags.map(({ Key: key, Value: text = '' }) => [key, text]));
 }
 
-/** Not a reference or function, which is one value. */
+/** References and intrinsic functions are compared as single values. */
 function isPlainObject(value: TemplateValue | undefined): value is Properties {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
   return !Object.keys(value).some((name) => name === 'Ref' || name.startsWith('Fn::'));
 }
 
-/** Undefined for what is not a short line of text. */
+/** Returns undefined unless the value fits on a short line. */
 function shown(value: TemplateValue | undefined): string | undefined {
   if (value === undefined) return 'none';
   const isPlain = Array.isArray(value) ? value.every((one) => typeof one !== 'object') : typeof value !== 'object';

@@ -1,4 +1,4 @@
-/** The environments that a change touches, each at two times, and the model of their topology. */
+/** Loads the stacks and topology model, before and after, of each environment that a change affects. */
 
 import { environmentOf, type TwoTimes, timesOfEnvironment } from '../guard/two-times.ts';
 import { readTopology, type Topology } from '../topology/model.ts';
@@ -6,10 +6,10 @@ import { type ReleasesOfBoth, withDefaults } from './releases.ts';
 
 export interface ReviewedEnvironment extends TwoTimes {
   readonly name: string;
-  /** Whether it is one, rather than the stacks that bake images for all. */
+  /** False for the `releases` pseudo-environment, which bakes the shared images. */
   readonly isEnvironment: boolean;
   readonly topologies: { readonly before: Topology; readonly after: Topology } | undefined;
-  /** Why the topologies could not be read: the templates of an old commit may be written in another way. */
+  /** Why the topologies could not be read. An old commit's templates may have an unsupported structure. */
   readonly unread: string | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Removes from a changed resource what the sections on instances and permissions report, so that all the rest can be listed. */
+/** Strips the properties that the instance and permission sections already report, so that the rest can be listed. */
 
 import { items, keyOf, members, type Properties, type TemplateValue } from '../../operator/assembly.ts';
 import type { Pair } from '../guard/two-times.ts';
@@ -38,7 +38,7 @@ function zonesOf(machines: Machines | undefined): string {
   return [...new Set(machines?.subnets.map(({ zone }) => zone))].sort().join();
 }
 
-/** Of the user data, what is not a setting remains. */
+/** Keeps the user data lines that are not settings. */
 function withoutLaunchSettings(properties: Properties): Properties {
   const data = members(properties['LaunchTemplateData']);
   const lines = scriptOf(data['UserData'])?.split('\n') ?? [];
@@ -56,7 +56,7 @@ function withoutPermissions(properties: Properties): Properties {
   };
 }
 
-/** Such as `NotAction`. A statement's `Sid` grants nothing. */
+/** Covers fields such as `NotAction`. `Sid` is ignored because it grants nothing. */
 function unreadFields(document: TemplateValue | undefined): readonly Properties[] {
   return items(members(document)['Statement'])
     .map((statement) => omit(members(statement), [...STATEMENT_FIELDS, 'Sid']))

@@ -1,9 +1,9 @@
-/** Which instances have a baked image, before and after a change. */
+/** Determines whether instances have a baked image, before and after a change. */
 
 import { type AssembledStack, members, resourcesOf, type StackResource } from '../../operator/assembly.ts';
 import { isPlaceholderImage } from '../../regions/baked-images.ts';
 
-/** As the launch template names it: an AMI id, or a reference to an image that the deploy bakes. */
+/** Returns the launch template's AMI id, or its reference to an image that the deploy bakes. */
 export function imageOf(launch: StackResource | undefined): string {
   return String(members(launch?.resource.Properties?.['LaunchTemplateData'])['ImageId']);
 }

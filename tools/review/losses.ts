@@ -1,4 +1,4 @@
-/** What is lost or replaced with a change, in the guard's own words, and alike things once. */
+/** Summarizes the resources that the guard found deleted or replaced, merging similar findings. */
 
 import { type AssembledStack, isRetained, placeOf, resourcesByKey, resourcesOf } from '../../operator/assembly.ts';
 import type { Comparison } from '../guard/compare.ts';
@@ -13,7 +13,7 @@ export interface LossLine {
   /** For example `is deleted`. */
   readonly fate: string;
   readonly because: readonly string[];
-  /** What is lost with it; undefined where a deploy makes it anew, and where it is retained. */
+  /** Describes the data that is lost. Undefined for stateless or retained resources. */
   readonly lost: string | undefined;
   /** Whether it stays in the account, outside of any stack. */
   readonly isRetained?: true;
@@ -66,7 +66,7 @@ function abandonedStacks(abandoned: readonly AssembledStack[]): readonly LossLin
   });
 }
 
-/** A deploy leaves a stack that the app no longer has as it is. */
+/** Reports stacks that were removed from the app. A deploy does not delete them. */
 function goneStacks(gone: readonly AssembledStack[], all: readonly AssembledStack[]): readonly LossLine[] {
   return [...Map.groupBy(gone, (stack) => placesText([{ stack }], all))].map(([where, group]) => {
     const deleted = group

@@ -1,4 +1,4 @@
-/** The machines that a change starts anew, and those that wait for an operator. */
+/** Finds the instances that a change affects, and whether the deploy or an operator replaces them. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { type AssembledStack, members } from '../../operator/assembly.ts';
@@ -10,7 +10,10 @@ import { isFirstBake } from './images.ts';
 import { settingsOfMachine } from './settings.ts';
 import { nameOfResource, namesText, placesText } from './words.ts';
 
-/** How machines come to have what changes. */
+/**
+ * How the change reaches the instances. These values appear in `--json` output; `RENEWALS` in markdown.ts explains
+ * each.
+ */
 type Renewal = 'rolled' | 'one ends first' | 'by an operator' | 'raised by an operator' | 'next start' | 'none needed';
 
 export interface MachineChange {
@@ -29,7 +32,7 @@ interface Found extends Pick<MachineChange, 'changes' | 'renewal'> {
 }
 
 const RING_NODE = 'ring-node';
-/** What of launch data has words of its own. */
+/** Launch template fields that have a dedicated description. */
 const REPORTED = ['ImageId', 'InstanceType', 'UserData'];
 
 export function machineChanges(
@@ -41,7 +44,7 @@ export function machineChanges(
   );
   return [...Map.groupBy(found, ({ changes, renewal }) => JSON.stringify([changes, renewal])).values()].flatMap(
     (group) => {
-      // Ring nodes have names of their own in each region, and webheads the same one.
+      // Cassandra nodes have different names in each region, so numbered names are grouped by layer.
       const byName = Map.groupBy(group, ({ name, stack }) => (/-\d+$/.test(name) ? `in ${stack.layer}` : name));
       const placed = [...byName.values()].map((sameName) => ({
         sameName,
@@ -83,7 +86,7 @@ function changesBetween(before: readonly Machines[], after: readonly Machines[])
     }),
     ...before
       .filter(({ key }) => !now.has(key))
-      .map((machine): Found => ({ ...placed(machine), changes: ['no longer there'], renewal: 'none needed' })),
+      .map((machine): Found => ({ ...placed(machine), changes: ['removed'], renewal: 'none needed' })),
   ];
 }
 
@@ -91,7 +94,7 @@ function placed({ id, resource, stack }: Machines): Pick<Found, 'name' | 'stack'
   return { name: nameOfResource(id, resource, stack), stack };
 }
 
-/** What only a new machine has. */
+/** Describes the changes that take effect only on a new instance. */
 function launchChanges(before: Machines, after: Machines): readonly string[] {
   const settings = settingsOfMachine(before, after).length;
   const others = Object.keys({ ...before.launchData, ...after.launchData })
@@ -101,23 +104,24 @@ function launchChanges(before: Machines, after: Machines): readonly string[] {
     ...(before.instanceType === after.instanceType ? [] : [`${before.instanceType} -> ${after.instanceType}`]),
     ...(before.imageId === after.imageId ? [] : [imageChange(before.imageId, after.imageId)]),
     ...(settings > 0 ? [settings === 1 ? '1 setting below' : `the ${settings} settings below`] : []),
-    ...(settings === 0 && scriptIn(before) !== scriptIn(after) ? ['other user data'] : []),
+    ...(settings === 0 && scriptIn(before) !== scriptIn(after) ? ['changed user data'] : []),
     ...(others.length === 0 ? [] : [`${others.join(' and ')} of the launch template`]),
   ];
 }
 
 function imageChange(before: string, after: string): string {
   if (isFirstBake(before, after)) return 'the first baked image';
-  return isPlaceholderImage(after) ? 'an image that is not baked yet' : 'another image';
+  return isPlaceholderImage(after) ? 'an image that is not baked yet' : 'new AMI';
 }
 
 function scriptIn({ launchData }: Machines): string | undefined {
   return scriptOf(launchData['UserData']);
 }
 
-/** What machines that run need not be replaced for. */
+/** Describes the Auto Scaling group changes that do not replace running instances. */
 function groupChanges(before: Machines, after: Machines): readonly string[] {
-  const change = (what: string, from: number, to: number) => (from === to ? [] : [`${what} ${from} -> ${to} machines`]);
+  const change = (what: string, from: number, to: number) =>
+    from === to ? [] : [`${what} ${from} -> ${to} instances`];
   const [old, now] = [before, after].map(({ subnets }) => subnets.map(({ zone }) => zone));
   const added = now?.filter((zone) => !old?.includes(zone)) ?? [];
   const gone = old?.filter((zone) => !now?.includes(zone)) ?? [];

@@ -1,4 +1,4 @@
-/** A review as Markdown: for whoever approves a change, and under a pull request. */
+/** Renders a review as Markdown, for the terminal or a pull request comment. */
 
 import { ACCEPTED_FILE } from '../guard/accepted.ts';
 import { RETAINED_TEXT } from '../guard/changes.ts';
@@ -13,34 +13,34 @@ import type { DeployPlan, ProgramChange, Review } from './review.ts';
 import type { SettingChange } from './settings.ts';
 import { valueChange } from './value-change.ts';
 
-/** Further lines of a section are folded away. */
+/** Lines beyond this limit are collapsed into a `<details>` block. */
 const LINES_MAX = 20;
 const PACKAGES_MAX = 6;
 
-/** What happens to machines so that they have what changes. */
+/** Explains how each kind of change reaches the instances. */
 const RENEWALS: Readonly<Record<MachineChange['renewal'], string>> = {
-  rolled: 'The deploy replaces them a few at a time, never with fewer than before.',
-  'one ends first': 'The deploy ends each one before the next one starts.',
+  rolled: 'The deploy replaces them a few at a time without reducing capacity.',
+  'one ends first': 'The deploy terminates each instance before it launches the replacement.',
   'by an operator':
-    'A deploy never restarts a Cassandra node: they go on as they are until an operator runs the `picl-idp ring` command below.',
-  'raised by an operator': 'They start with the `picl-idp` command below.',
-  'next start': 'Those that run go on as they are; the next one that starts has it.',
+    'A deploy never restarts a Cassandra node: the change takes effect when an operator runs the `picl-idp ring` command below.',
+  'raised by an operator': 'Start them with the `picl-idp` command below.',
+  'next start': 'Running instances are unaffected; the change applies to the next launch.',
   'none needed': '',
 };
 
 export function reviewMarkdown(review: Review): string {
   const { conditions, others, settings, costs, deploy } = review;
   const parts: readonly (readonly [string, readonly string[]])[] = [
-    ['Refused by AWS', review.refused.filter((one) => !isBreaking(one)).flatMap(refusedTexts)],
-    ['Breaks something', review.refused.filter(isBreaking).flatMap(refusedTexts)],
+    ['Rejected by AWS', review.refused.filter((one) => !isBreaking(one)).flatMap(refusedTexts)],
+    ['Breaking changes', review.refused.filter(isBreaking).flatMap(refusedTexts)],
     ['May fail', conditions.map(({ what, where }) => `- ${where}: ${what}`)],
     ['Lost or replaced', review.losses.map(lossText)],
-    ['Machines', [...programTexts(review.programs), ...review.machines.map(machineText)]],
-    ['Settings of machines', capped(settings.map(settingText))],
-    ['Who may connect to whom', inColours(review.connections.map(connectionText))],
-    ['Who may do what', inColours(review.permissions.map(permissionText))],
+    ['Instances', [...programTexts(review.programs), ...review.machines.map(machineText)]],
+    ['Instance settings', capped(settings.map(settingText))],
+    ['Network access', inColours(review.connections.map(connectionText))],
+    ['IAM permissions', inColours(review.permissions.map(permissionText))],
     ['Also changed', capped(others.map(({ what, change, where }) => `- ${what} (${where}): ${change}`))],
-    ['Cost a month', costTable(costs)],
+    ['Monthly cost', costTable(costs)],
     ['How to deploy it', deployTexts(deploy)],
   ];
   return [
@@ -55,17 +55,18 @@ export function reviewMarkdown(review: Review): string {
         ]),
     ...review.unread.flatMap(({ environment, reason }) => [
       '',
-      `Machines, settings, connections and rights of ${environment} are not compared: ${reason}.`,
+      `Could not compare the instances, settings, network access and permissions of ${environment}: ${reason}.`,
     ]),
     ...parts.flatMap(([title, lines]) => (lines.length === 0 ? [] : ['', `## ${title}`, '', ...lines])),
     '',
   ].join('\n');
 }
 
-/** What a reader who stops here has to know. */
+/** Returns the one-line summary at the top of the review. */
 function verdict({ isOfTemplates, base, refused, losses, deploy, programs }: Review): string {
   const compared = `Compared with \`${base.slice(0, 12)}\`.`;
-  if (!isOfTemplates && programs !== undefined) return `Programs of machines change, and no template. ${compared}`;
+  if (!isOfTemplates && programs !== undefined)
+    return `The application code changes, but no template does. ${compared}`;
   if (!isOfTemplates)
     return `No template changes${deploy.length === 0 ? '' : ', but an operator command is needed'}. ${compared}`;
   const stopped = deploy.filter(({ isRefused }) => isRefused).map(({ environment }) => environment);
@@ -73,28 +74,28 @@ function verdict({ isOfTemplates, base, refused, losses, deploy, programs }: Rev
   const onlyBreaks = refused.filter(isBlocking).every(isBreaking);
   const where = `be deployed to ${stopped.join(' and ')}`;
   const whole = onlyBreaks
-    ? `**This must not ${where}: it would break something.**`
-    : `**This cannot ${where}: AWS will refuse it.**`;
+    ? `**This must not ${where}: it is a breaking change.**`
+    : `**This cannot ${where}: AWS will reject it.**`;
   const ordered = refused.filter(({ commands }) => commands !== undefined);
-  const unless = `**${ordered.every(isBreaking) ? 'This change breaks something' : 'AWS will refuse this change'}, unless it is deployed as below.**`;
+  const unless = `**${ordered.every(isBreaking) ? 'This is a breaking change' : 'AWS will reject this change'} unless you follow the steps below.**`;
   return [
     ...(stopped.length > 0 ? [whole] : ordered.length > 0 ? [unless] : []),
     ...(refused.some(({ isAccepted }) => isAccepted)
-      ? [`**\`${ACCEPTED_FILE}\` accepts what the guard would refuse.**`]
+      ? [`**\`${ACCEPTED_FILE}\` accepts changes that the guard would reject.**`]
       : []),
-    isLossless ? 'Nothing is lost for good.' : '**Something is lost for good.**',
+    isLossless ? 'Nothing is permanently lost.' : '**Stateful resources are permanently lost.**',
     compared,
   ].join(' ');
 }
 
-/** Whether AWS would do it. */
+/** Whether AWS would apply the change even though it breaks the system. */
 function isBreaking({ isBreaking: breaks }: RefusedLine): boolean {
   return breaks === true;
 }
 
 function refusedTexts({ subject, where, what, why, way, commands, isAccepted }: RefusedLine): readonly string[] {
   const remedy = isAccepted === true ? ['Accepted.'] : way;
-  const steps = commands === undefined ? remedy : ['Deployed as below, it works.'];
+  const steps = commands === undefined ? remedy : ['The steps below avoid this.'];
   const [only = ''] = steps;
   const line = `- **${subject}** (${where}): ${what}. ${why}`;
   return steps.length === 1 ? [`${line} ${only}`] : [line, ...steps.map((step, index) => `  ${index + 1}. ${step}`)];
@@ -114,9 +115,7 @@ function programTexts(programs: ProgramChange | undefined): readonly string[] {
   const names = (all: readonly string[]) => all.join(' and ');
   return [
     changedPrograms(programs),
-    ...(baked.length === 0
-      ? []
-      : [`  - ${names(baked)}: the deploy bakes new images, and replaces machines by new ones.`]),
+    ...(baked.length === 0 ? [] : [`  - ${names(baked)}: the deploy bakes new images and replaces the instances.`]),
     ...unbaked.map((name) => `  - ${name}: images are not baked yet; the bake will include this change.`),
     ...recorded.map(recordedText),
   ];
@@ -126,10 +125,10 @@ function changedPrograms({ files, packages }: ProgramChange): string {
   const count = (amount: number, what: string) =>
     amount === 0 ? [] : [`${amount} ${amount === 1 ? what : `${what}s`}`];
   const changed = [...count(files, 'file'), ...count(packages.length, 'package')];
-  if (changed.length === 0) return '- The steps that make images changed.';
+  if (changed.length === 0) return '- The image build steps changed.';
   const shown = packages.slice(0, PACKAGES_MAX).join(', ');
   const named = packages.length === 0 ? '' : `: ${shown}${packages.length > PACKAGES_MAX ? ' and others' : ''}`;
-  return `- ${changed.join(' and ')} of machines' programs changed${named}.`;
+  return `- ${changed.join(' and ')} of the application changed${named}.`;
 }
 
 function recordedText({ environment, needsBake, release, commitsAhead }: ProgramChange['recorded'][number]): string {
@@ -138,8 +137,8 @@ function recordedText({ environment, needsBake, release, commitsAhead }: Program
     commitsAhead === undefined || commitsAhead === 0
       ? 'newer'
       : `${commitsAhead} ${commitsAhead === 1 ? 'commit' : 'commits'} ahead`;
-  const runs = release === undefined ? 'keeps the images on record' : `runs ${release}, and these sources are ${ahead}`;
-  return `  - ${environment} ${runs}: it gets them with the next bake.`;
+  const runs = release === undefined ? 'keeps its recorded images' : `runs ${release}, and these sources are ${ahead}`;
+  return `  - ${environment} ${runs}: the next bake includes the changes.`;
 }
 
 function machineText({ machines, where, changes, renewal }: MachineChange): string {
@@ -164,7 +163,7 @@ function sign(change: 'added' | 'removed'): string {
   return change === 'added' ? '+' : '-';
 }
 
-/** Lines that begin with + or -, which GitHub and others colour. */
+/** Wraps lines that start with + or - in a `diff` block, which GitHub highlights. */
 function inColours(lines: readonly string[]): readonly string[] {
   return lines.length === 0 ? [] : capped(lines, (some) => ['```diff', ...some, '```']);
 }
@@ -182,7 +181,7 @@ function deployTexts(plans: readonly DeployPlan[]): readonly string[] {
 
 function planTexts({ environment, isRefused, steps }: DeployPlan, isOneOfMany: boolean): readonly string[] {
   const isDone = steps.length === 0;
-  const refused = `Change what cannot be deployed first, and run \`npm run review\` again.${isDone ? '' : ' Without it, the change is deployed like this:'}`;
+  const refused = `Fix the changes that cannot be deployed, then run \`npm run review\` again.${isDone ? '' : ' The remaining changes deploy as follows:'}`;
   const paragraphs = [
     ...(isOneOfMany ? [[`### ${environment}`]] : []),
     ...(isRefused ? [[refused]] : []),
@@ -191,7 +190,7 @@ function planTexts({ environment, isRefused, steps }: DeployPlan, isOneOfMany: b
   return paragraphs.flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]));
 }
 
-/** The default address of Cassandra resolves only inside the VPC. */
+/** Adds a `--contact` hint, because Cassandra's default DNS name resolves only inside the VPC. */
 function withContactHint(lines: readonly string[]): readonly string[] {
   const first = lines.findIndex((line) => /^npx picl-idp (cluster|ring) /.test(line));
   const hint =

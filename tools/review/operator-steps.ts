@@ -12,7 +12,7 @@ import { namesText } from './words.ts';
 const SECRET = 'AWS::SecretsManager::Secret';
 const SEARCH_DOMAIN = 'AWS::OpenSearchService::Domain';
 
-/** @param times of the environment, here and below. */
+/** @param times the stacks of one environment, as in the functions below. */
 export function secretSteps(name: string, { before, after }: TwoTimes): readonly DeployStep[] {
   const known = resourcesByKey(before, SECRET);
   const declaring = after.filter(({ layer }) => layer === 'secrets');
@@ -27,7 +27,7 @@ export function migrationSteps(name: string, migrations: readonly string[]): rea
   return [{ commands, afterwards: `the new services refuse a schema without ${migrations.join(' and ')}` }];
 }
 
-/** Before the deploy, which would terminate the node's instance. */
+/** Runs before the deploy, which would terminate the node's instance. */
 export function ringRemoveSteps(name: string, times: TwoTimes, base: string): readonly DeployStep[] {
   const { removed } = ringChanges(times);
   const [only] = removed;
@@ -45,7 +45,7 @@ export function atCommit(commit: string, commands: readonly string[]): readonly 
   return [`git switch --detach ${commit.slice(0, 12)}`, ...commands, 'git switch -'];
 }
 
-/** `cluster init` for a new cluster; it refuses empty nodes for one that has accounts. */
+/** Uses `cluster init` only for a new cluster, because it rejects empty nodes once a cluster has accounts. */
 export function ringJoinSteps(name: string, times: TwoTimes): readonly DeployStep[] {
   const { added, kept } = ringChanges(times);
   const firstBaked = kept.filter(({ old, now }) => isFirstBake(imageOf(old.launch), imageOf(now.launch)));
@@ -82,7 +82,7 @@ function namesOf(nodes: readonly RingMember[]): string {
   return namesText(nodes.map(({ name }) => name));
 }
 
-/** Whether `logs init` has something new to apply that the sources, rather than the templates, show. */
+/** Whether `logs init` must apply a change that the templates do not show. */
 export function hasLogSearchChange(after: readonly AssembledStack[], sources: DeployParts['sources']): boolean {
   const [domain] = resourcesOf(after, SEARCH_DOMAIN);
   if (domain === undefined) return false;

@@ -1,4 +1,4 @@
-/** Every change that no other section reports: of stacks, of their templates' sections, and of resources. */
+/** Reports the changes to stacks, template sections and resources that no other review section covers. */
 
 import {
   type AssembledStack,
@@ -32,7 +32,7 @@ interface Found extends Difference {
   readonly stack: AssembledStack;
 }
 
-/** More than so many lines about one property, or about one tag, are merged. */
+/** Lines about the same property or tag are merged if there are more than this many. */
 const ALIKE_MIN = 3;
 /** Sections of a template whose entries are listed by name. */
 const NAMED_SECTIONS = ['Outputs', 'Parameters', 'Conditions', 'Rules', 'Mappings'];
@@ -95,7 +95,7 @@ function newResources({ before, after }: Comparison): readonly OtherChange[] {
   }));
 }
 
-/** What a deploy applies besides the template, and everything in the template but its resources. */
+/** Compares stack settings and all template sections except `Resources`. */
 function changedStacks({ before, after }: Comparison): readonly Found[] {
   return after.flatMap((stack) => {
     const former = before.find(({ name }) => name === stack.name);
@@ -137,7 +137,7 @@ function changedProperties(comparison: Comparison, environments: readonly Review
   });
 }
 
-/** Such as `DeletionPolicy`, `UpdatePolicy` and `DependsOn`. */
+/** Returns the resource attributes, such as `DeletionPolicy`, `UpdatePolicy` and `DependsOn`. */
 function attributesOf({ Properties: _, ...attributes }: Resource): TemplateValue {
   return attributes as Properties;
 }

@@ -1,4 +1,4 @@
-/** Who may do what of AWS: the rights that a change gives and takes, one by one, whatever statement they stand in. */
+/** Finds the IAM permissions that a change adds or removes, regardless of how they are grouped into statements. */
 
 import { type AssembledStack, keyOf, type StackResource } from '../../operator/assembly.ts';
 import type { Topology } from '../topology/model.ts';
@@ -10,9 +10,12 @@ import { namesText, placesText } from './words.ts';
 
 export interface PermissionChange {
   readonly change: 'added' | 'removed';
-  /** A role, or a resource whose own policy it is. */
+  /** A role, or a resource with a resource-based policy. */
   readonly who: string;
-  /** `may`, `must not`, or with the principals of a resource's own policy; `is gone` with all that it had. */
+  /**
+   * `may` or `must not`, preceded by the principals for a resource-based policy. `is gone` means that the holder was
+   * removed.
+   */
   readonly rule: string;
   readonly actions: readonly string[];
   readonly resources: readonly string[];
@@ -57,7 +60,7 @@ export function permissionChanges(
   return [...attached, ...changes.filter((change) => !isAttached(change))];
 }
 
-/** The keys of the roles and resources for which `permissionChanges` has a line. */
+/** Returns the keys of the roles and resources that `permissionChanges` reports. */
 export function resourcesWithPermissionChanges(environments: readonly ReviewedEnvironment[]): ReadonlySet<string> {
   const { before, after } = rightsAtBothTimes(environments);
   return new Set([...missingIn(before, after), ...missingIn(after, before)].map(({ source }) => source));
@@ -128,7 +131,7 @@ function differing(
   const holder = ({ right: { who }, stack }: Placed) => JSON.stringify([stack.environment, stack.region, who]);
   const holders = new Set(others.map(holder));
   const found = missingIn(rights, others);
-  // Whoever is no longer there has none of its rights, which nobody has to read one by one.
+  // A removed role or resource gets one line instead of a list of its permissions.
   const isGone = (one: Placed) => change === 'removed' && !holders.has(holder(one));
   const placed = distinct(
     found.filter((one) => !isGone(one)),
@@ -143,7 +146,7 @@ function differing(
     conditions: '',
     where: placesText(group, all),
   }));
-  // First all actions on one resource, then all resources with the same actions.
+  // Group the actions by resource, then merge resources that have the same actions.
   const byResource = grouped(placed, ({ action, ...rest }) => rest).map(([rest, group]) => ({
     ...rest,
     actions: group.map(({ action }) => action),
@@ -156,7 +159,7 @@ function differing(
   return [...gone, ...lines];
 }
 
-/** Each right once, with its places. */
+/** Deduplicates permissions and lists the environments and regions of each. */
 function distinct(
   found: readonly Placed[],
   all: readonly AssembledStack[],

@@ -1,4 +1,4 @@
-/** What an environment on recorded images still needs before it runs these sources: a bake, and new pins for its Cassandra nodes. */
+/** Plans the steps that bring recorded images up to date: a bake, and new image pins for Cassandra nodes. */
 
 import { BAKE_COMMAND, bakedRingImages, imageOfNode } from '../../regions/baked-images.ts';
 import { accountsSharingImages } from '../../regions/derived.ts';
@@ -40,7 +40,7 @@ export function readRecordedStates(
   return new Map(states);
 }
 
-/** For changed programs that no recorded image has yet. */
+/** The step for code changes that no recorded image includes yet. */
 export const REBAKE_STEP: DeployStep = {
   commands: [BAKE_COMMAND, 'npm run snapshots'],
   afterwards:

@@ -1,4 +1,4 @@
-/** What AWS would refuse, or what would break, alike things once. */
+/** Summarizes rejected and breaking changes, merging similar findings. */
 
 import { resourcesByKey } from '../../operator/assembly.ts';
 import type { Comparison } from '../guard/compare.ts';
@@ -10,7 +10,7 @@ export interface RefusedLine extends Omit<Refusal, 'resource'> {
   /** For example `EC2 Volume ring-1 … ring-6`. */
   readonly subject: string;
   readonly where: string;
-  /** As the guard names them. */
+  /** The resource keys, as the guard prints them. */
   readonly resources: readonly string[];
 }
 
@@ -44,7 +44,7 @@ export function refusedLines({ before, after, abandoned, refusals }: Comparison)
   });
 }
 
-/** The same of the stacks of an environment. */
+/** Returns the findings for one environment's stacks. */
 export function refusalsIn(name: string, comparison: Comparison): readonly Refusal[] {
   const { before, after } = timesOfEnvironment(comparison, name);
   const own = [...before, ...after, ...comparison.abandoned.filter((stack) => environmentOf(stack) === name)];

@@ -1,4 +1,4 @@
-/** What the releases in machines' images read: settings with their defaults, which templates do not say, and the ring's schema. */
+/** Looks up what templates do not show about the release in each AMI: its setting defaults and Cassandra migrations. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,13 +15,13 @@ import { SETTINGS_SNAPSHOT } from '../images/recorded-file.ts';
 import type { Topology } from '../topology/model.ts';
 import { imagesIn } from './images.ts';
 
-/** Parts are missing where a commit does not say them. */
+/** A field is missing if the commit did not record it. */
 export interface KnownRelease {
   readonly settings?: RecordedRelease['settings'];
   readonly migrations?: readonly string[];
   readonly cassandraVersion?: string | undefined;
 }
-/** The release in the image of a machine. */
+/** Looks up the release in an AMI. */
 export type Releases = (imageId: string) => KnownRelease;
 
 export interface ReleasesOfBoth {
@@ -33,10 +33,10 @@ const RECORD = 'regions/recorded-images.json';
 const MIGRATIONS = 'app/storage/cassandra/migrations';
 const PINS = 'lib/image/pins.ts';
 const SERVICES = 'services';
-/** What stands for steps that no record tells. */
-const UNKNOWN_STEPS = 'steps that its record does not name';
+/** Placeholder for when the previous release's migrations are unknown. */
+const UNKNOWN_STEPS = 'any pending migrations';
 
-/** Of these sources, also where their snapshot is not current. */
+/** Returns the lookup for the working tree. Does not depend on an up-to-date settings snapshot. */
 export function releasesNow(folder: string): Releases {
   return releasesByImage(
     { ...RELEASE_OF_SOURCES, cassandraVersion: CASSANDRA.version },
@@ -45,11 +45,11 @@ export function releasesNow(folder: string): Releases {
   );
 }
 
-/** Of a commit. */
+/** Returns the lookup for a commit. */
 export function releasesAt(commit: string, folder: string): Releases {
   const read = (path: string) => {
     const text = tryGit(folder, 'show', `${commit}:./${path}`);
-    // Commits from before there were such files.
+    // Older commits do not have these files.
     return text === undefined ? undefined : JSON.parse(text);
   };
   const sources = withMigrations(read(SETTINGS_SNAPSHOT), commit, folder);
@@ -82,14 +82,16 @@ function releasesByImage(sources: KnownRelease, read: (path: string) => unknown,
   };
 }
 
-/** @param today the record of the same release in these sources: an older commit may have had none, or less in it. */
+/**
+ * @param today the working tree's record of the same release. An older commit's record may be missing or incomplete.
+ */
 function recordedRelease(record: unknown, today: unknown, folder: string): KnownRelease {
   const [own, { commit, migrations }] = [record, today ?? record ?? {}] as [RecordedRelease, Partial<RecordedRelease>];
   const release = withMigrations({ ...own, ...(migrations === undefined ? {} : { migrations }) }, commit, folder);
   return { ...release, cassandraVersion: cassandraVersionAt(commit, folder) };
 }
 
-/** Older records do not name the steps of the schema, but the commit that has them. */
+/** Older records do not list migrations, so this reads them from the release's commit. */
 function withMigrations(release: KnownRelease | undefined, commit: string | undefined, folder: string): KnownRelease {
   if (release?.migrations !== undefined || commit === undefined) return release ?? {};
   const files = tryGit(folder, 'ls-tree', '--name-only', `${commit}:${MIGRATIONS}`);
@@ -97,7 +99,7 @@ function withMigrations(release: KnownRelease | undefined, commit: string | unde
   return { ...release, ...(migrations === undefined ? {} : { migrations }) };
 }
 
-/** Steps of the schema that an environment's services need after a change, and did not need before; none for services that are new. */
+/** Lists the migrations that an environment's services newly require. Returns none for a first deploy. */
 export function newMigrations({ before, after }: TwoTimes, releases: ReleasesOfBoth): readonly string[] {
   const running = serviceImages(before).filter((image) => !isPlaceholderImage(image));
   const [old, now] = [running.map(releases.before), serviceImages(after).map(releases.after)];
@@ -107,7 +109,7 @@ export function newMigrations({ before, after }: TwoTimes, releases: ReleasesOfB
   return [...new Set(now.flatMap(({ migrations }) => migrations ?? []))].filter((step) => !known.has(step));
 }
 
-/** As templates name them: those that a deploy bakes have no id yet. */
+/** Returns the image references as written in the templates. Images baked during the deploy have no id yet. */
 function serviceImages(stacks: readonly AssembledStack[]): readonly string[] {
   return imagesIn(stacks.filter(({ layer }) => layer === SERVICES));
 }
@@ -119,8 +121,8 @@ interface Released {
 }
 
 /**
- * Adds to the settings of machines the defaults by which they go. A default counts when both times know theirs, or when the other time's
- * template sets it: otherwise it would look like a change.
+ * Adds each release's defaults to the instance settings. To avoid false differences, a default is added only if the
+ * other side also knows its defaults or sets the value explicitly.
  */
 export function withDefaults({ topology, releases }: Released, other: Released): Topology {
   const others = new Map(other.topology.machines.map((machine) => [machine.key, machine]));

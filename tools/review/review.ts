@@ -1,4 +1,4 @@
-/** Everything that a change of the topology does, in the order in which a reviewer asks. */
+/** Assembles the review of an infrastructure change from its sections. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Comparison } from '../guard/compare.ts';
@@ -25,28 +25,28 @@ import { withoutRepeatedSetup } from './setup-steps.ts';
 import type { ProgramChanges, SourceChanges } from './sources.ts';
 import { withoutRefused } from './without-refused.ts';
 
-/** Which environments get changed programs, and how. */
+/** How changed application code reaches each environment. */
 export interface ProgramChange extends ProgramChanges {
-  /** Their deploy bakes new images. */
+  /** Environments whose deploy bakes new images. */
   readonly baked: readonly string[];
-  /** They have no images yet: their first bake has the changes. */
+  /** Environments without images. Their first bake includes the changes. */
   readonly unbaked: readonly string[];
-  /** They run the recorded images. `needsBake` is false once those have the changes. */
+  /** Environments that run recorded images. `needsBake` is false once those images include the changes. */
   readonly recorded: readonly ({ readonly environment: string; readonly needsBake: boolean } & Partial<ReleaseLag>)[];
 }
 
 export interface DeployPlan {
   readonly environment: string;
-  /** Whether the sources have to change first, since AWS refuses them in any order. */
+  /** Whether the change must be revised, because it is rejected in any deploy order. */
   readonly isRefused: boolean;
-  /** For what is left then; none where nobody can tell what that is. */
+  /** Steps for the deployable part of the change. Empty if that part cannot be determined. */
   readonly steps: readonly DeployStep[];
 }
 
 export interface Review {
-  /** Whether a stack differs, and not programs alone. */
+  /** Whether any stack changed, as opposed to only application code. */
   readonly isOfTemplates: boolean;
-  /** The commit that was compared with. */
+  /** The base commit. */
   readonly base: string;
   /** Environments that the change declares never deployed, and that are therefore described as new. */
   readonly neverDeployed: readonly string[];
@@ -61,19 +61,19 @@ export interface Review {
   readonly others: readonly OtherChange[];
   readonly costs: readonly CostChange[];
   readonly deploy: readonly DeployPlan[];
-  /** Environments whose older templates could not be read, so that parts are missing. */
+  /** Environments whose base templates could not be parsed, so that some sections are incomplete. */
   readonly unread: readonly { readonly environment: string; readonly reason: string }[];
 }
 
-/** @param comparison with the stacks of the commit `base`. */
+/** @param comparison the comparison against the commit `base`. */
 export function reviewChange(base: string, comparison: Comparison, sources: SourceChanges): Review {
-  // The other parts describe the change without what AWS refuses.
+  // All other sections describe the change without its rejected parts.
   const rest = withoutRefused(comparison);
   const left = rest ?? comparison;
   const all = [...left.before, ...left.after];
   const programs = programChange(comparison, sources);
   const changed = comparison.changes.stacks.map(({ stack }) => stack);
-  // Changed programs may have other defaults, also where no template changes.
+  // Changed code may have new defaults, even if no template changes.
   const seen = programs === undefined ? changed : all.map(({ name }) => name);
   const environments = reviewedEnvironments(left, seen, sources.releases);
   const baked = programs?.baked ?? [];
@@ -83,7 +83,7 @@ export function reviewChange(base: string, comparison: Comparison, sources: Sour
     hasLogSearchChange(timesOfEnvironment(left, name).after, sources),
   );
   const waiting = (programs?.recorded ?? []).filter(({ needsBake }) => needsBake).map(({ environment }) => environment);
-  // Other environments may need the images that these stacks bake.
+  // Release stacks come first, because environments may need the images that they bake.
   const names = new Set([
     ...deployed.filter((name) => name === RELEASES),
     ...deployed,
@@ -138,7 +138,10 @@ function unreadOnes({ name, unread }: ReviewedEnvironment): Review['unread'] {
   return unread === undefined ? [] : [{ environment: name, reason: unread }];
 }
 
-/** Whether other steps make images, or another beginning. Names of steps and recipes have hashes, which snapshots mask. */
+/**
+ * Whether an image's build steps or parent image changed. Compares contents, because snapshots mask the hashes in
+ * names.
+ */
 function areImagesMadeAnew(times: TwoTimes): boolean {
   return pairsOf(times, 'AWS::ImageBuilder::Component', 'AWS::ImageBuilder::ImageRecipe').some(({ old, now }) =>
     ['Data', 'ParentImage', 'Components', 'BlockDeviceMappings'].some((one) => !isDeepStrictEqual(old[one], now[one])),

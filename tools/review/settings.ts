@@ -1,4 +1,4 @@
-/** Settings of machines that a change alters, by name: what a line of user data hides. */
+/** Lists changed instance settings by name. A template diff shows them only as changed user data. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 import type { Machines } from '../topology/machines.ts';
@@ -6,17 +6,17 @@ import type { ReviewedEnvironment } from './environments.ts';
 import { mergeAlike, nameOfResource, namesText, placesText } from './words.ts';
 
 interface Setting {
-  /** Whose settings they are, by the name of their file: a role, or `attach`. */
+  /** The name of the settings file: a role, or `attach`. */
   readonly of: string;
   readonly setting: string;
-  /** Missing for a setting that is new. */
+  /** Undefined for an added setting. */
   readonly from?: string | undefined;
-  /** Missing for a setting that is gone. */
+  /** Undefined for a removed setting. */
   readonly to?: string | undefined;
 }
 
 export interface SettingChange extends Setting {
-  /** Names of machines, where not all machines of the role in these places have the change. */
+  /** The affected instances, if only some instances of the role change. */
   readonly machines?: string;
   readonly where: string;
   /** What the change breaks. */
@@ -26,7 +26,7 @@ export interface SettingChange extends Setting {
 const CERTIFICATES_INVALID = 'this invalidates every certificate, since the new key was never published';
 const BACKEND_DEFAULT = 'memory';
 
-/** The settings that differ between two times of one machine. */
+/** Compares an instance group's settings before and after. */
 export function settingsOfMachine(before: Machines, after: Machines): readonly Setting[] {
   const [old, now] = [before.userData.files, after.userData.files];
   return [...new Set([...Object.keys(old), ...Object.keys(now)])].flatMap((of) => {
@@ -37,7 +37,7 @@ export function settingsOfMachine(before: Machines, after: Machines): readonly S
   });
 }
 
-/** Machines that are new, or gone, have no line: all of their settings are. */
+/** Skips added and removed instance groups, where every setting would count as changed. */
 export function settingChanges(
   environments: readonly ReviewedEnvironment[],
   all: readonly AssembledStack[],
@@ -72,7 +72,7 @@ export function settingChanges(
   return changes.toSorted((left, right) => Number(right.warning !== undefined) - Number(left.warning !== undefined));
 }
 
-/** Whether another key signs certificates, which nobody could learn of in time. */
+/** Warns if certificates would be signed with a key that was not published in advance. */
 function warningOf({ setting, from, to }: Setting): string | undefined {
   if (setting === 'KEYSIGNER_BACKEND')
     return (from ?? BACKEND_DEFAULT) === (to ?? BACKEND_DEFAULT) ? undefined : CERTIFICATES_INVALID;

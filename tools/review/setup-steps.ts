@@ -1,4 +1,4 @@
-/** What an account needs before a deploy: the deploy policy, a bootstrap in each region, and baked images. */
+/** Plans the account setup before a deploy: the deploy policy, a bootstrap in each region, and baked images. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 import { bootstrapCommand } from '../../operator/doctor/bootstrap.ts';

@@ -1,4 +1,4 @@
-/** What a change does to the programs of machines, which templates know by a hash only. */
+/** Finds changes to the application code, which templates show only as a hash. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { type Environments, loadEnvironments } from '../../regions/environments.ts';
@@ -10,19 +10,22 @@ import { type RecordedState, readRecordedStates } from './recorded-images.ts';
 import { type ReleasesOfBoth, releasesAt, releasesNow } from './releases.ts';
 
 export interface SourceChanges {
-  /** What differs of all that is bundled into a release. */
+  /** Changes to the files and packages that are bundled into a release. */
   readonly programs: ProgramChanges;
-  /** What machines read of templates and of the store. */
+  /** The settings and migrations that each release expects. */
   readonly releases: ReleasesOfBoth;
-  /** Whether CloudFormation needs other rights in the account. */
+  /** Whether the CloudFormation execution policy changed. */
   readonly isDeployPolicyChanged: boolean;
-  /** Whether the index template, retention policy or dashboard that `logs init` writes are defined differently. */
+  /** Whether the index template, retention policy or dashboard that `logs init` writes has changed. */
   readonly isLogSchemaChanged: boolean;
   /** `before` is undefined for a commit that does not record them. */
   readonly operatorSettings: { readonly before: OperatorSettings | undefined; readonly after: OperatorSettings };
-  /** By environment, how far these sources are ahead of the images on record; none where the deploy bakes them. */
+  /**
+   * How far the working tree is ahead of the recorded images, by environment. Omits environments that bake during
+   * deploys.
+   */
   readonly lags: ReadonlyMap<string, ReleaseLag>;
-  /** By environment on recorded images. */
+  /** The state of each environment that uses recorded images. */
   readonly recorded: ReadonlyMap<string, RecordedState>;
 }
 
@@ -38,7 +41,7 @@ const LOG_SCHEMA_FILES = [
   ...['retention', 'saved-objects', 'template', 'views'].map((name) => `operator/logs/${name}.ts`),
 ];
 
-/** @param base a commit that git has. @param recorded from the snapshots of that commit. */
+/** @param base the base commit. @param recorded the operator settings in that commit's snapshots. */
 export function readSourceChanges(base: string, recorded: OperatorSettings | undefined, folder: string): SourceChanges {
   const environments = loadEnvironments();
   return {
@@ -52,12 +55,12 @@ export function readSourceChanges(base: string, recorded: OperatorSettings | und
   };
 }
 
-/** @returns none for files and packages that only development needs, since the release stays the same. */
+/** Compares release inputs. Development-only files and packages do not count. */
 export function programChanges(before: ReleaseInputs, after: ReleaseInputs): ProgramChanges {
   const paths = new Set([...before.files.keys(), ...after.files.keys()]);
   const changed = [...paths].filter((path) => !isDeepStrictEqual(before.files.get(path), after.files.get(path)));
   const packages = packageChanges(before.packages, after.packages);
-  // The manifest names the packages, too.
+  // Do not count `package.json` again if it changed together with a package.
   const isManifestChanged = packages.length === 0 && !isDeepStrictEqual(before.manifest, after.manifest);
   return { files: changed.length + (isManifestChanged ? 1 : 0), packages };
 }

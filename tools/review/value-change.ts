@@ -1,26 +1,26 @@
-/** How a setting's value changes: of a long list only what comes and goes. */
+/** Describes a changed setting value. For a list, shows only the added and removed items. */
 
-/** A longer value is cut. */
+/** Longer values are truncated. */
 const VALUE_LENGTH_MAX = 160;
-/** Shorter lists are read as they are. */
+/** Shorter comma-separated lists are shown in full. */
 const LIST_ITEMS_MIN = 3;
 
-/** @param from undefined for a new setting. @param to undefined for one that is gone. */
+/** @param from undefined for an added setting. @param to undefined for a removed setting. */
 export function valueChange(from: string | undefined, to: string | undefined): string {
   if (from === undefined) return `is new: ${short(to ?? '')}`;
-  if (to === undefined) return `${short(from)} is gone`;
+  if (to === undefined) return `${short(from)} is removed`;
   const [old, now] = [from, to].map(listOf);
   if (old === undefined || now === undefined) return `${short(from)} -> ${short(to)}`;
   const [added, gone] = [now.filter((one) => !old.includes(one)), old.filter((one) => !now.includes(one))];
-  if (added.length + gone.length === 0) return 'has its values in another order';
+  if (added.length + gone.length === 0) return 'is reordered';
   const parts = [
-    ...(gone.length === 0 ? [] : [`loses ${gone.map(short).join(', ')}`]),
-    ...(added.length === 0 ? [] : [`gets ${added.map(short).join(', ')}`]),
+    ...(gone.length === 0 ? [] : [`removes ${gone.map(short).join(', ')}`]),
+    ...(added.length === 0 ? [] : [`adds ${added.map(short).join(', ')}`]),
   ];
   return parts.join(' and ');
 }
 
-/** The items of a list as JSON, or of a long one with commas; undefined for any other value. */
+/** Parses a JSON array or a long comma-separated list. Returns undefined for any other value. */
 function listOf(value: string): readonly string[] | undefined {
   if (value.startsWith('[')) {
     const items: unknown = JSON.parse(value);
@@ -32,6 +32,6 @@ function listOf(value: string): readonly string[] | undefined {
 
 function short(value: string): string {
   const text = value.length > VALUE_LENGTH_MAX ? `${value.slice(0, VALUE_LENGTH_MAX)}...` : value;
-  // JSON and empty values are easier told from the words around them.
+  // Format JSON and empty values as code, to set them apart from the surrounding text.
   return /^[\w@%+=:,./?*~-]+$/.test(text) ? text : `\`${text || '""'}\``;
 }

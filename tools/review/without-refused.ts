@@ -1,4 +1,4 @@
-/** A change without what AWS refuses of it: what the rest of a review describes. */
+/** Reverts the parts of a change that cannot be deployed, so that the review can describe the remainder. */
 
 import { keyOf } from '../../operator/assembly.ts';
 import { type Comparison, compareStacks } from '../guard/compare.ts';
@@ -6,8 +6,8 @@ import { isBlocking } from '../guard/refusal.ts';
 import { pairsOf } from '../guard/two-times.ts';
 
 /**
- * Leaves every resource as it was whose change is refused in any order.
- * @returns undefined where that is not enough, since a whole stack is in the way: then nobody knows what the change will be.
+ * Restores each resource that has a blocking finding to its base version, then compares the stacks again.
+ * @returns undefined if a finding cannot be reverted that way, for example because it concerns an entire stack.
  */
 export function withoutRefused(comparison: Comparison): Comparison | undefined {
   const { before, after, refusals, abandoned, accepted } = comparison;

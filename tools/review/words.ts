@@ -1,22 +1,22 @@
-/** Labels of resources, machines and places; equal ones are merged. */
+/** Formats and merges the review's labels for resources, instances and locations. */
 
 import { type AssembledStack, members, type Resource, tagOf } from '../../operator/assembly.ts';
 import { environmentOf } from '../guard/two-times.ts';
 
-/** The layer that only regions with clients have, and the region of a witness has not. */
+/** The layer that exists only in serving regions, not in the witness region. */
 const SERVING_LAYER = 'services';
-/** What CloudFormation's ids end in. */
+/** The hash suffix of a logical id. */
 const ID_HASH = /[0-9A-F]{8}$/;
-/** From so many on, neighbours are told by the first and the last. */
+/** At least this many consecutive names are shown as a range. */
 const NEIGHBOURS_MIN = 3;
-/** Of more names the first ones are enough. */
+/** Longer lists of names are truncated. */
 const NAMES_MAX = 6;
-/** What stands for the name of the region where several are alike but for it. */
+/** Replaces the region name in texts that differ only by region. */
 const REGION = 'REGION';
 
 /**
- * Where something happens, for example `prod, both regions`.
- * @param found what is in the stacks in which it happens.
+ * Describes where a change applies, for example `prod, both regions`.
+ * @param found the affected items, each with its stack.
  * @param all the stacks of every environment.
  */
 export function placesText(
@@ -79,7 +79,7 @@ export function mergeAlike<Item extends StackText>(
   return [...byText.filter(isAlike), ...others];
 }
 
-/** Names in their order, neighbours as `ring-1 … ring-6`. */
+/** Sorts and joins names, collapsing consecutive ones into a range such as `ring-1 … ring-6`. */
 export function namesText(names: readonly string[]): string {
   const sorted = [...new Set(names)].sort((left, right) => left.localeCompare(right, 'en', { numeric: true }));
   const runs: string[][] = [];
@@ -99,7 +99,7 @@ function isNext(left: string, right: string): boolean {
   return before?.[1] !== undefined && before[1] === after?.[1] && Number(before[2]) + 1 === Number(after?.[2]);
 }
 
-/** What a resource is called: by the name in its tags, by its own name or by its id, without environment and region. */
+/** Returns a resource's display name: its Name tag, name property or logical id, without environment and region. */
 export function nameOfResource(id: string, resource: Resource, { environment, region }: AssembledStack): string {
   const name = tagOf(resource, 'Name') ?? ownName(resource) ?? id.replace(ID_HASH, '');
   return name.replace(new RegExp(`^${environment} (${region} )?(/ )?`), '');
@@ -117,7 +117,7 @@ export function typeText(type: string): string {
   return type.split('::').slice(1).join(' ');
 }
 
-/** Types with how many there are of each, most first. */
+/** Formats resource counts by type, most frequent first. */
 export function countText(types: readonly string[]): string {
   const counted = [...Map.groupBy(types, typeText)].sort(([, left], [, right]) => right.length - left.length);
   const shown = counted.slice(0, NAMES_MAX).map(([type, group]) => `${group.length} ${type}`);

@@ -1,4 +1,4 @@
-/** Load balancers as the templates make them: where they listen, what they forward to, and what they ask of it. */
+/** Reads load balancers, listeners, target groups and health checks from templates. */
 
 import {
   type AssembledStack,
@@ -17,15 +17,15 @@ interface TargetGroup extends StackResource {
   readonly key: string;
   readonly port: number;
   readonly machines: readonly Machines[];
-  /** Literal addresses, where no machines are registered. */
+  /** Static IP targets, for target groups without an Auto Scaling group. */
   readonly addresses: readonly string[];
-  /** What a target is asked over HTTP; nothing where only its port is tried. */
+  /** The HTTP health check path, or undefined for a TCP check. */
   readonly healthPath: string | undefined;
 }
 
 interface Listener {
   readonly port: number;
-  /** Nothing where it only redirects. */
+  /** Undefined for a listener that only redirects. */
   readonly targets: TargetGroup | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** The documents that are written from the templates, by the files that hold them. */
+/** Generates the docs that are derived from the templates, keyed by file path. */
 
 import { type AssembledStack, resourcesOf, stacksOf } from '../../operator/assembly.ts';
 import { deployPolicyText } from '../deploy-policy.ts';
@@ -9,8 +9,8 @@ import { topologyPicture } from './picture-svg.ts';
 import { readRing } from './ring.ts';
 
 /**
- * The picture shows the first two-region environment, and is left out if there is none.
- * @param stacks of all environments and of releases.
+ * The diagram shows the first two-region environment, and is omitted if there is none.
+ * @param stacks all environment and release stacks.
  */
 export async function writtenDocuments(stacks: readonly AssembledStack[]): Promise<Readonly<Record<string, string>>> {
   const environments = Object.fromEntries(
@@ -26,7 +26,7 @@ export async function writtenDocuments(stacks: readonly AssembledStack[]): Promi
   };
 }
 
-/** Environments that keep data come first, and among equals the larger one. */
+/** Sorts environments that retain data first, then by descending size. */
 function environmentNames(stacks: readonly AssembledStack[]): readonly string[] {
   const names = [...new Set(stacks.flatMap(({ environment }) => environment ?? []))].sort();
   const keepsData = (name: string) => Number(stacksOf(stacks, name).some((stack) => stack.terminationProtection));

@@ -1,20 +1,20 @@
-/** docs/flow-matrix.md: who may open a connection to whom, on which port and why, as the templates have it. */
+/** Generates docs/flow-matrix.md: every allowed network connection, with its port and purpose. */
 
 import { endName, type Flow } from './flows.ts';
 import type { Topology } from './model.ts';
 import { PARTIES, type Party, partyOf } from './parties.ts';
 
-/** A flow of an environment, whatever the regions in which it is found. */
+/** One flow of an environment, merged across regions. */
 interface MatrixRow {
   readonly from: string;
   readonly to: string;
   readonly port: string;
   readonly why: string;
-  /** Regions, or pairs of them. */
+  /** The regions or region pairs in which the flow exists. */
   readonly where: string;
 }
 
-/** Every flow of an environment, folded over its regions. */
+/** Lists an environment's flows, merged across regions. */
 export function matrixRows({ flows, networks }: Topology): readonly MatrixRow[] {
   const regions = [...new Set(networks.networks.map(({ stack }) => stack.region))];
   const alike = Map.groupBy(flows, (flow) => `${endName(flow.from)}\0${endName(flow.to)}\0${portOf(flow)}`);
@@ -35,7 +35,10 @@ export function matrixRows({ flows, networks }: Topology): readonly MatrixRow[] 
     .sort((left, right) => orderOf(left) - orderOf(right) || (textOf(left) < textOf(right) ? -1 : 1));
 }
 
-/** @param environments the model of each by its name, in the order of the page; the first one with two regions is listed in full. */
+/**
+ * @param environments topologies by name, in page order. The first two-region environment is listed in full, and later
+ * ones as differences from it.
+ */
 export function flowMatrixPage(environments: Readonly<Record<string, Topology>>): string {
   const all = Object.entries(environments).map(([name, topology]) => ({
     name,
@@ -44,11 +47,11 @@ export function flowMatrixPage(environments: Readonly<Record<string, Topology>>)
   }));
   const reference = all.find(({ hasTwoRegions }) => hasTwoRegions);
   return [
-    '# Who may open a connection to whom',
+    '# Network flow matrix',
     '',
-    'Written from the templates by `npm run docs`; a test fails when it is not current, and when it says more than it should.',
-    'A line stands here only when the rules of both ends let it through and routes lead there and back. All of it is TCP.',
-    'What is not here does not go through: no SSH, no management port of Cassandra, nothing from the internet but to balancers.',
+    'Generated from the templates by `npm run docs`. Tests fail if this page is out of date or a flow is not on their allowlist.',
+    'A flow is listed only if the security groups at both ends allow it and routes exist in both directions. All flows are TCP.',
+    'Everything else is blocked, including SSH and Cassandra JMX. Sources and destinations are named by security group description.',
     '',
     ...(reference === undefined ? [] : overview(reference)),
     ...all.flatMap((one) =>
@@ -68,8 +71,8 @@ function overview({ name, rows }: EnvironmentRows): readonly string[] {
   return [
     `## ${name} at a glance`,
     '',
-    'Ports by who opens the connection (columns) and to whom (rows). A balancer is told with the machines behind it: where both',
-    'are the same, it is the balancer that calls its machines, or ring nodes that speak among themselves.',
+    'Ports by source (columns) and destination (rows). A load balancer is grouped with its instances, so a cell with the same source',
+    'and destination shows traffic from a load balancer to its targets, or between Cassandra nodes.',
     '',
     ...grid(rows),
     '',
@@ -85,7 +88,7 @@ function differences({ name, rows }: EnvironmentRows, reference: EnvironmentRows
     '',
     ...(added.length === 0 ? ['It allows no other connections.'] : table(added)),
     '',
-    ...(missing.length === 0 ? [] : [`And these are not there: ${list(missing)}.`, '']),
+    ...(missing.length === 0 ? [] : [`It does not have these flows: ${list(missing)}.`, '']),
   ];
 }
 
@@ -124,7 +127,7 @@ function orderOf({ from }: MatrixRow): number {
   return PARTIES.indexOf(partyOf(from));
 }
 
-/** Without where: the same flow of two environments is in other regions. */
+/** Identifies a flow without its regions, which differ between environments. */
 function textOf({ from, to, port }: MatrixRow): string {
   return `${from} ${to} ${port}`;
 }
@@ -133,7 +136,7 @@ function portOf({ fromPort, toPort }: Flow): string {
   return fromPort === toPort ? String(fromPort) : `${fromPort}-${toPort}`;
 }
 
-/** The sender's reason, without names of regions. Of several rules the narrowest one counts. */
+/** Returns the egress rules' descriptions without region names. Rules that target a security group take precedence. */
 function whyOf(flows: readonly Flow[]): string {
   const words = flows.flatMap(({ rules }) => {
     const narrow = rules.filter(({ way, peer }) => way === 'out' && 'group' in peer);

@@ -1,25 +1,28 @@
-/** Who can open a connection to whom: what security groups at both ends let through, where routes lead there and back. */
+/**
+ * Computes the allowed network flows. A flow needs matching security group rules at both ends and routes in both
+ * directions.
+ */
 
 import { covers, EVERYWHERE } from './cidr.ts';
 import { hasRoute, type Networks, reachOf } from './network.ts';
 import type { Rule, SecurityGroup } from './security-groups.ts';
 
-/** An end of a flow that is no group of ours. */
+/** Flow endpoints that are not security groups. */
 export const INTERNET = 'internet';
 const S3 = 'S3';
 
 export interface Flow {
-  /** A group, or the internet. */
+  /** A security group or the internet. */
   readonly from: SecurityGroup | typeof INTERNET;
-  /** A group, the internet, or S3 through its gateway endpoint. */
+  /** A security group, the internet, or S3 through its gateway endpoint. */
   readonly to: SecurityGroup | typeof INTERNET | typeof S3;
   readonly fromPort: number;
   readonly toPort: number;
-  /** The rules that let it through, of either end. */
+  /** The egress and ingress rules that allow the flow. */
   readonly rules: readonly Rule[];
 }
 
-/** Every flow between groups, and with the internet and S3. */
+/** Lists all flows between security groups, to and from the internet, and to S3. */
 export function readFlows(groups: readonly SecurityGroup[], networks: Networks): readonly Flow[] {
   const within = groups.flatMap((from) => groups.flatMap((to) => flowsBetween(from, to, networks)));
   return merged([
@@ -29,17 +32,20 @@ export function readFlows(groups: readonly SecurityGroup[], networks: Networks):
   ]);
 }
 
-/** The words of a template for an end of a flow. */
+/** Returns a flow endpoint's name. For a security group, this is its description. */
 export function endName(end: Flow['from'] | Flow['to']): string {
   return typeof end === 'string' ? end : end.name;
 }
 
-/** Whether a flow lets a port through. */
+/** Whether the flow's port range includes the port. */
 export function carries({ fromPort, toPort }: Flow, port: number): boolean {
   return fromPort <= port && port <= toPort;
 }
 
-/** Security group rules that allow no traffic: the other group lacks the matching rule, no machine uses the group, or there is no route. */
+/**
+ * Lists the rules that allow no traffic because the peer has no matching rule, the group has no members, or no route
+ * exists.
+ */
 export function unusedRules(groups: readonly SecurityGroup[], flows: readonly Flow[]): readonly Rule[] {
   const used = new Set(flows.flatMap(({ rules }) => rules));
   return groups.flatMap(({ rules }) => rules).filter((rule) => !used.has(rule));
@@ -54,7 +60,7 @@ function flowsBetween(from: SecurityGroup, to: SecurityGroup, networks: Networks
     ins.flatMap((into) => {
       const fromPort = Math.max(out.fromPort, into.fromPort);
       const toPort = Math.min(out.toPort, into.toPort);
-      // What both ends open to everybody goes by public addresses, over the internet.
+      // If both rules are open to 0.0.0.0/0, the traffic uses public addresses and is counted as internet traffic.
       const isDirect = !isOpen(out) || !isOpen(into);
       const fits = fromPort <= toPort && speakTheSame(out, into);
       return fits && isDirect ? [{ from, to, fromPort, toPort, rules: [out, into] }] : [];
@@ -62,7 +68,7 @@ function flowsBetween(from: SecurityGroup, to: SecurityGroup, networks: Networks
   );
 }
 
-/** One flow for each pair of ends and ports, whichever rules let it through. */
+/** Merges flows that have the same endpoints and ports. */
 function merged(flows: readonly Flow[]): readonly Flow[] {
   const keyOfEnd = (end: Flow['from'] | Flow['to']) => (typeof end === 'string' ? end : end.key);
   const byEnds = Map.groupBy(flows, ({ from, to, fromPort, toPort }) =>
@@ -78,7 +84,7 @@ function isOpen({ peer }: Rule): boolean {
   return 'cidr' in peer && peer.cidr === EVERYWHERE;
 }
 
-/** Whether a rule's other end is the group, by its name or by the addresses of its members. */
+/** Whether a rule's peer matches the group, by reference or by a CIDR block that covers one of its subnets. */
 function names({ peer }: Rule, group: SecurityGroup): boolean {
   if ('group' in peer) return peer.group === group.key;
   return 'cidr' in peer && group.subnets.some(({ cidr }) => covers(peer.cidr, cidr));
@@ -106,7 +112,7 @@ function flowsWithInternet(group: SecurityGroup): readonly Flow[] {
   return flows;
 }
 
-/** Towards a list of addresses that AWS keeps, where a gateway endpoint gives the sender's subnets a route to it. */
+/** Lists egress to an AWS-managed prefix list, if all of the group's subnets route to an S3 gateway endpoint. */
 function flowsToS3(group: SecurityGroup, { endpoints }: Networks): readonly Flow[] {
   const gateways = endpoints.filter(({ kind, service }) => kind === 'Gateway' && service === 's3');
   const isRouted = group.subnets.every((subnet) => gateways.some(({ subnets }) => subnets.includes(subnet)));

@@ -1,4 +1,4 @@
-/** Machines as the templates launch them: their group, launch template, role and the settings in their user data. */
+/** Reads each Auto Scaling group with its launch template, network placement, IAM role and user data settings. */
 
 import {
   type AssembledStack,
@@ -18,7 +18,7 @@ export interface Machines extends MachineGroup {
   readonly key: string;
   readonly imageId: string;
   readonly subnets: readonly Subnet[];
-  /** Security groups of each machine. */
+  /** The instances' security groups. */
   readonly groups: readonly Target[];
   readonly iamRole: StackResource | undefined;
   readonly targetGroups: readonly Target[];
@@ -43,7 +43,7 @@ export function readMachines(
     return {
       ...group,
       userData,
-      // What starts, whatever the machine is called.
+      // The service that user data starts takes precedence over the role tag.
       role: userData.role ?? group.role,
       key: keyOf(group),
       imageId: values.text(launchData['ImageId'], launch.stack),

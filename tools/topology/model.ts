@@ -1,4 +1,4 @@
-/** The whole topology of an environment, read from its templates: what tests ask and documents show. */
+/** Builds the topology model of an environment from its templates, for tests, reviews and generated docs. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 import { type Balancers, readBalancers } from './balancers.ts';
@@ -20,8 +20,8 @@ export interface Topology extends Balancers {
 }
 
 /**
- * @param stacks of one environment, or of releases: references lead nowhere else.
- * @throws RangeError for whatever refers to what is not there, or is written in a way that this model does not know.
+ * @param stacks the stacks of one environment, or the release stacks. References are resolved only among them.
+ * @throws RangeError for a dangling reference or an unsupported template construct.
  */
 export function readTopology(stacks: readonly AssembledStack[]): Topology {
   const values = createValues(stacks);

@@ -1,4 +1,4 @@
-/** Networks as the templates declare them: subnets with their routes, peerings between regions, and endpoints of AWS. */
+/** Reads VPCs, subnets, routes, peering connections and VPC endpoints from templates. */
 
 import {
   type AssembledStack,
@@ -18,7 +18,7 @@ interface Network extends StackResource {
   readonly cidr: string;
 }
 
-/** Where a route leads. */
+/** The type of a route's target. */
 type RouteKind = 'internet' | 'nat' | 'peering';
 
 export interface Route extends StackResource {
@@ -29,7 +29,7 @@ export interface Route extends StackResource {
 
 export interface Subnet extends StackResource {
   readonly key: string;
-  /** The role of its machines, for example `keysigner`. */
+  /** The role of the subnet's instances, for example `keysigner`. */
   readonly kind: string;
   readonly cidr: string;
   /** For example `us-east-1a`. */
@@ -44,11 +44,11 @@ export interface Peering extends StackResource {
 }
 
 export interface Endpoint extends StackResource {
-  /** As AWS names it, for example `secretsmanager`. */
+  /** The AWS service name, for example `secretsmanager`. */
   readonly service: string;
   readonly kind: 'Interface' | 'Gateway';
   readonly network: Network;
-  /** Subnets in which it stands, or whose routes lead to it. */
+  /** The subnets of an interface endpoint, or the subnets that route to a gateway endpoint. */
   readonly subnets: readonly Subnet[];
 }
 
@@ -58,7 +58,7 @@ export interface Networks {
   readonly routes: readonly Route[];
   readonly peerings: readonly Peering[];
   readonly endpoints: readonly Endpoint[];
-  /** The subnet that a value names. @throws RangeError when it names none. */
+  /** Resolves a reference to a subnet. @throws RangeError if the value is not one. */
   subnet(value: TemplateValue | undefined, stack: AssembledStack): Subnet;
 }
 
@@ -68,7 +68,7 @@ const TARGETS: readonly (readonly [string, RouteKind])[] = [
   ['VpcPeeringConnectionId', 'peering'],
 ];
 
-/** @throws RangeError for a subnet without a route table, and for a route to what this model does not know. */
+/** @throws RangeError for a subnet without a route table, or a route with an unsupported target. */
 export function readNetworks(stacks: readonly AssembledStack[], values: Values): Networks {
   const networks = resourcesOf(stacks, 'AWS::EC2::VPC').map((place) => ({
     ...place,
@@ -76,7 +76,7 @@ export function readNetworks(stacks: readonly AssembledStack[], values: Values):
     cidr: String(place.resource.Properties?.['CidrBlock']),
   }));
   const network = (value: TemplateValue | undefined, stack: AssembledStack) =>
-    named(networks, values.target(value, stack), `a network of ${stack.name}`);
+    named(networks, values.target(value, stack), `a VPC in ${stack.name}`);
   const routes = resourcesOf(stacks, 'AWS::EC2::Route').map((place) => readRoute(place, values));
   const tables = tablesOfSubnets(stacks, values);
   const subnets = resourcesOf(stacks, 'AWS::EC2::Subnet').map((place) => {
@@ -94,7 +94,7 @@ export function readNetworks(stacks: readonly AssembledStack[], values: Values):
     };
   });
   const subnet = (value: TemplateValue | undefined, stack: AssembledStack) =>
-    named(subnets, values.target(value, stack), `a subnet of ${stack.name}`);
+    named(subnets, values.target(value, stack), `a subnet in ${stack.name}`);
   const peerings = resourcesOf(stacks, 'AWS::EC2::VPCPeeringConnection').map((place) => {
     const { VpcId: here, PeerVpcId: there } = place.resource.Properties ?? {};
     const sides = [network(here, place.stack), network(there, place.stack)] as const;
@@ -118,13 +118,16 @@ export function readNetworks(stacks: readonly AssembledStack[], values: Values):
   return { networks, subnets, routes, peerings, endpoints, subnet };
 }
 
-/** `internet`: reached from outside. `nat`: calls out. `none`: no route to the internet at all. */
+/** Classifies a subnet's internet access: `internet` (public), `nat` (outbound only) or `none` (isolated). */
 export function reachOf({ routes }: Subnet): 'internet' | 'nat' | 'none' {
   const out = routes.find(({ destination }) => destination === EVERYWHERE);
   return out === undefined || out.kind === 'peering' ? 'none' : out.kind;
 }
 
-/** Whether packets from one subnet find their way to another: within a network always, else by the longest route of the subnet. */
+/**
+ * Whether one subnet can route to another. Across VPCs, the longest matching route must use the right peering
+ * connection.
+ */
 export function hasRoute({ peerings }: Networks, from: Subnet, to: Subnet): boolean {
   if (from.network === to.network) return true;
   const [route] = from.routes
@@ -142,7 +145,7 @@ function readRoute(place: StackResource, values: Values): Route {
     if (through !== undefined)
       return { ...place, destination: String(properties['DestinationCidrBlock']), kind, through };
   }
-  throw new RangeError(`${keyOf(place)} leads to nothing that is known: ${Object.keys(properties).join(', ')}`);
+  throw new RangeError(`${keyOf(place)} has no supported route target: ${Object.keys(properties).join(', ')}`);
 }
 
 function tablesOfSubnets(stacks: readonly AssembledStack[], values: Values): ReadonlyMap<string, string> {
@@ -170,6 +173,6 @@ function named<Kind extends { readonly key: string }>(
 ): Kind {
   const found = target === undefined ? undefined : all.find(({ key }) => key === keyOf(target));
   if (found === undefined)
-    throw new RangeError(`${what}: ${target === undefined ? 'a literal' : keyOf(target)} is none`);
+    throw new RangeError(`expected ${what}, got ${target === undefined ? 'a literal' : keyOf(target)}`);
   return found;
 }

@@ -1,20 +1,23 @@
-/** Parties: groups of things that readers see as one, such as the machines of a cluster and its balancer. */
+/**
+ * Groups related resources into one "party" for the generated docs, such as a service's instances and its load
+ * balancer.
+ */
 
-/** In the order in which pages list them. */
+/** In display order. */
 const PATTERNS = {
   internet: /^internet$/,
   webhead: /^webhead\b/,
   keysigner: /^keysigner\b/,
   dbwriter: /^dbwriter\b/,
   tokenserver: /^tokenserver\b/,
-  ring: /^ring\b/,
+  Cassandra: /^ring\b/,
   'log routers': /^(log|logs)\b/,
-  search: /^search\b/,
+  OpenSearch: /^search\b/,
   generator: /^generator\b/,
   'mail sink': /^mail\b/,
   'image baking': /^machines that bake /,
   'the box': /^(the )?box$/,
-  'endpoints of AWS': /^endpoints /,
+  'VPC endpoints': /^endpoints /,
   S3: /^S3$/,
 } as const;
 
@@ -23,8 +26,8 @@ export type Party = keyof typeof PATTERNS;
 export const PARTIES = Object.keys(PATTERNS) as readonly Party[];
 
 /**
- * @param name a security group's description, a role of machines, or another end of a flow.
- * @throws RangeError for a name that belongs to no party.
+ * @param name a security group description, an instance role or another flow endpoint.
+ * @throws RangeError if no party matches.
  */
 export function partyOf(name: string): Party {
   const party = PARTIES.find((one) => PATTERNS[one].test(name));

@@ -1,4 +1,4 @@
-/** docs/permissions.md: who may do what of AWS, as the roles and policies in the templates have it. */
+/** Generates docs/permissions.md from the IAM roles and resource-based policies in the templates. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 import type { Topology } from './model.ts';
@@ -13,7 +13,7 @@ interface Row {
   readonly conditions: string;
 }
 
-/** Machines first, in the order of a request; all others follow by name. */
+/** Instance roles come first, in request order. All others follow alphabetically. */
 const ORDER = [
   'webhead',
   'keysigner',
@@ -26,7 +26,7 @@ const ORDER = [
   'box',
 ];
 
-/** @param environments the model of each by its name; `releases` are those of no environment. */
+/** @param environments topologies by name. `releases` holds the stacks that belong to no environment. */
 export function permissionsPage(environments: Readonly<Record<string, Topology>>): string {
   const roles = folded(environments, (topology) =>
     readRoles(topology.stacks, topology.values, referenceName).map((role) => ({
@@ -43,18 +43,18 @@ export function permissionsPage(environments: Readonly<Record<string, Topology>>
     })),
   );
   return [
-    '# Who may do what',
+    '# IAM permissions',
     '',
-    'Written from the templates by `npm run docs`; a test fails when it is not current. One role for each role of machines, with',
-    'exactly what it reads, signs or attaches; nothing that is not here is allowed. ENV, REGION, ACCOUNT and ZONE stand for the',
-    "environment's own, `ring-N` for each ring node, and `in` names the environments where a line is not found in all that have the role.",
+    'Generated from the templates by `npm run docs`. A test fails if this page is out of date. Each kind of instance has its own IAM role,',
+    'which allows only what is listed here. ENV, REGION, ACCOUNT and ZONE (the DNS zone) are placeholders, and `ring-N` is any Cassandra node.',
+    'The `only in` column is filled if a statement applies to only some of the environments that have the role.',
     '',
     '## Roles',
     '',
     ...roles.sort(byOrder).flatMap((section) => sectionLines(section, false)),
-    '## Policies on resources',
+    '## Resource-based policies',
     '',
-    'What a resource itself allows or denies, whoever asks.',
+    'These policies are attached to the resource instead of the caller.',
     '',
     ...resources.sort(byOrder).flatMap((section) => sectionLines(section, true)),
   ].join('\n');
@@ -73,7 +73,7 @@ interface Section {
   readonly rows: readonly (Row & { readonly environments: readonly string[] })[];
 }
 
-/** Sections of one title in all environments and regions become one, and so do equal rows of it. */
+/** Merges sections with the same title across environments and regions, and deduplicates their rows. */
 function folded(
   environments: Readonly<Record<string, Topology>>,
   tell: (topology: Topology) => readonly PermissionRow[],
@@ -103,7 +103,7 @@ function sectionLines({ title, lead, environments, rows }: Section, hasPrincipal
     const cells = [...(hasPrincipals ? [who] : []), actions, resources, conditions, isSame(own) ? '' : own.join(', ')];
     return `| ${cells.join(' | ')} |`;
   });
-  const heads = [...(hasPrincipals ? ['who'] : []), 'may', 'on', 'if', 'in'];
+  const heads = [...(hasPrincipals ? ['principal'] : []), 'actions', 'resources', 'conditions', 'only in'];
   const about = [lead, `In ${environments.join(', ')}.`].filter((text) => text !== '').join(' ');
   if (lines.length === 0) return [`### ${title}`, '', about, ''];
   return [
@@ -118,13 +118,13 @@ function sectionLines({ title, lead, environments, rows }: Section, hasPrincipal
   ];
 }
 
-/** A role without its environment and region, for example `webhead machines`. */
+/** Returns a role's description without its environment and region. */
 export function roleTitle({ description, stack }: Pick<IamRole, 'description' | 'stack'>): string {
   const text = readableText(description, stack);
   return text.replace(/ of ENV in REGION$/, '').replace(/ in REGION$/, '');
 }
 
-/** A policy that is a resource of its own is known by what it is about; within a resource's own policy `*` is that resource. */
+/** Titles a policy by the resource that it governs. In a policy embedded in a resource, `*` means that resource. */
 export function resourceTitle(statements: readonly Statement[], place: Target): string {
   const about = statements[0]?.resources[0] ?? '*';
   return about === '*' ? referenceName(place) : readableText(about, place.stack).replace(/\/\*$/, '');
@@ -134,9 +134,9 @@ function leadOf({ trusted, managedPolicies, statements }: IamRole): string {
   const takers = [...new Set(trusted.flatMap(({ principals }) => principals))].map((one) => `\`${one}\``).join(', ');
   const managed = managedPolicies.map((arn) => `\`${arn.split('/').at(-1)}\``).join(', ');
   return [
-    `Taken by ${takers}.`,
-    managed === '' ? '' : `With AWS's own ${managed}.`,
-    managed === '' && statements.length === 0 ? 'It may do nothing.' : '',
+    `Assumed by ${takers}.`,
+    managed === '' ? '' : `AWS managed policies: ${managed}.`,
+    managed === '' && statements.length === 0 ? 'It has no permissions.' : '',
   ]
     .filter((text) => text !== '')
     .join(' ');
@@ -155,7 +155,7 @@ function rowOf({ effect, principals, actions, resources, conditions }: Statement
   };
 }
 
-/** An operator of IAM's in words. */
+/** Translates an IAM condition operator into words. */
 export function wordsOf(operator: string): string {
   const words: Readonly<Record<string, string>> = {
     Bool: 'is',

@@ -1,4 +1,4 @@
-/** What the picture of an environment shows: its regions with their clusters, and who calls whom on which port. */
+/** Builds the graph for the topology diagram: regions, their components, and the connections between them. */
 
 import { keyOf, resourcesOf } from '../../operator/assembly.ts';
 import { endName, INTERNET } from './flows.ts';
@@ -8,18 +8,18 @@ import { reachOf, type Subnet } from './network.ts';
 import { type Party, partyOf } from './parties.ts';
 import { readRing } from './ring.ts';
 
-/** What stands in the picture. Other parties, such as endpoints, do not. */
+/** The components that are drawn. Others, such as VPC endpoints, are omitted. */
 const CLUSTERS = ['webhead', 'keysigner', 'dbwriter', 'tokenserver', 'log routers'] as const satisfies readonly Party[];
-const PARTS = [...CLUSTERS, 'ring', 'search'] as const satisfies readonly Party[];
+const PARTS = [...CLUSTERS, 'Cassandra', 'OpenSearch'] as const satisfies readonly Party[];
 
 type PartName = (typeof PARTS)[number];
 
-/** A cluster, the ring or the search domain in a region. */
+/** A component in one region: a service, the Cassandra nodes or the OpenSearch domain. */
 export interface Part {
   readonly name: PartName;
-  /** What stands before its machines, and how many they are. */
+  /** Caption lines, such as the load balancer type and instance count. */
   readonly lines: readonly string[];
-  /** Each zone in which it stands, with what is there. */
+  /** The component's Availability Zones, with labels for each. */
   readonly zones: readonly { readonly zone: string; readonly things: readonly string[] }[];
   readonly isClosed: boolean;
 }
@@ -67,7 +67,7 @@ function partsOf(topology: Topology, region: string): readonly Part[] {
     ({ stack }) => stack.region === region,
   );
   const searchGroup = topology.groups.find(
-    (group) => partyOf(group.name) === 'search' && group.stack.region === region,
+    (group) => partyOf(group.name) === 'OpenSearch' && group.stack.region === region,
   );
   return [
     ...clusters,
@@ -75,19 +75,19 @@ function partsOf(topology: Topology, region: string): readonly Part[] {
       ? []
       : [
           {
-            name: 'ring' as const,
+            name: 'Cassandra' as const,
             lines: [
               ring.every(({ holdsClaimsOnly }) => holdsClaimsOnly)
                 ? 'witness: claims only'
-                : 'every node has a volume and an address for life',
+                : 'each node has a permanent volume and IP address',
             ],
             zones: ring.map(({ zone, name, address }) => ({ zone, things: [name, address] })),
             isClosed: isClosed(ring.flatMap(({ group }) => group.subnets)),
           },
         ]),
     ...search.map(() => ({
-      name: 'search' as const,
-      lines: ['OpenSearch and Dashboards, only here'],
+      name: 'OpenSearch' as const,
+      lines: ['with Dashboards, in this region only'],
       zones: zonesOf(searchGroup?.subnets ?? []),
       isClosed: isClosed(searchGroup?.subnets ?? []),
     })),
@@ -99,11 +99,11 @@ function clusterPart(name: PartName, machines: readonly Machines[], { balancers 
   const balancer = balancers.find(({ listeners }) => listeners.some((one) => targets.includes(one.targets?.key ?? '')));
   const count = (bound: 'machinesMin' | 'machinesMax') => machines.reduce((sum, machine) => sum + machine[bound], 0);
   const [least, most] = [count('machinesMin'), count('machinesMax')];
-  const kind = balancer?.isPublic === true ? 'public balancer' : 'internal balancer';
+  const kind = balancer?.isPublic === true ? 'public load balancer' : 'internal load balancer';
   const subnets = machines.flatMap((machine) => machine.subnets);
   return {
     name,
-    lines: [`${kind}, ${least === most ? least : `${least} to ${most}`} machines`],
+    lines: [`${kind}, ${least === most ? least : `${least} to ${most}`} instances`],
     zones: zonesOf(subnets),
     isClosed: isClosed(subnets),
   };
@@ -117,7 +117,7 @@ function isClosed(subnets: readonly Subnet[]): boolean {
   return subnets.length > 0 && subnets.every((subnet) => reachOf(subnet) === 'none');
 }
 
-/** Flows between parts; those within a part, from its balancer to its machines, are not shown. */
+/** Lists the flows between components. Flows within one, such as from a load balancer to its targets, are omitted. */
 function arrowsOf({ flows }: Topology): readonly Arrow[] {
   const between = flows.flatMap((flow) => {
     const { from, to, fromPort } = flow;

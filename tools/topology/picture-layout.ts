@@ -1,4 +1,4 @@
-/** Where each part of the picture stands, and how each arrow goes: by ELK, each region first and then the regions beside each other. */
+/** Lays out the topology diagram with ELK: first each region, then the regions side by side. */
 
 import elk from 'elkjs/lib/elk.bundled.js';
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
@@ -37,7 +37,7 @@ interface Layout {
   readonly width: number;
   readonly height: number;
   readonly regions: readonly PlacedRegion[];
-  /** Between regions. */
+  /** Cross-region lines. */
   readonly lines: readonly Line[];
 }
 
@@ -50,16 +50,16 @@ const REGION_PADDING = 18;
 const LABEL_HEIGHT = 16;
 const LETTER_WIDTH = 6.3;
 
-/** What is said beside a port. */
+/** Edge labels shown next to the port, keyed by `SOURCE DESTINATION`. */
 const WORDS: Readonly<Record<string, string>> = {
   'webhead keysigner': 'sign',
   'webhead dbwriter': 'write',
-  'webhead ring': 'read',
+  'webhead Cassandra': 'read',
   'tokenserver dbwriter': 'write',
-  'tokenserver ring': 'read',
-  'dbwriter ring': 'read and write',
-  'ring ring': 'replication',
-  'log routers search': 'lines',
+  'tokenserver Cassandra': 'read',
+  'dbwriter Cassandra': 'read and write',
+  'Cassandra Cassandra': 'replication',
+  'log routers OpenSearch': 'logs',
 };
 
 const SHARED_OPTIONS = {
@@ -79,7 +79,7 @@ export async function layOut({ regions, arrows }: PictureGraph): Promise<Layout>
     (left, right) =>
       right.region.parts.length - left.region.parts.length || (left.region.name < right.region.name ? -1 : 1),
   );
-  // Regions that serve are as high as each other, and the witness stands between the two that it decides for.
+  // Serving regions get the same height, with the witness region between them.
   const height = Math.max(...inner.map((placed) => placed.height));
   const order = [
     ...(primary === undefined ? [] : [{ ...primary, height }]),
@@ -97,7 +97,7 @@ async function layOutRegion(engine: Engine, region: PictureRegion, arrows: reado
       fromRegion === region.name &&
       toRegion === region.name &&
       from !== 'internet' &&
-      !(to === 'log routers' && from !== 'ring'),
+      !(to === 'log routers' && from !== 'Cassandra'),
   );
   const laidOut: ElkNode = await engine.layout({
     id: region.name,
@@ -125,7 +125,7 @@ async function layOutRegions(
   arrows: readonly Arrow[],
 ): Promise<Layout> {
   const place = (name: string) => order.findIndex(({ region }) => region.name === name);
-  // Of two arrows in opposite directions one line is drawn, from left to right as regions stand.
+  // Two opposite arrows are drawn as one line, from left to right.
   const between = arrows.filter(
     ({ fromRegion, from, toRegion, to }) =>
       fromRegion !== toRegion && (from !== to || place(fromRegion) < place(toRegion)),
@@ -151,7 +151,7 @@ async function layOutRegions(
     edges: between.map((arrow, index) => {
       const ends = { from: `${index} from`, to: `${index} to` };
       const drawn = edge(String(index), isForward(arrow) ? ends : { from: ends.to, to: ends.from }, labelOf(arrow));
-      // Regions that serve are drawn at the same height, so that the replication arrows between them are straight.
+      // Keep the replication arrows straight, which aligns the serving regions.
       return { ...drawn, layoutOptions: { 'elk.layered.priority.straightness': arrow.from === arrow.to ? '10' : '1' } };
     }),
   });
@@ -166,7 +166,10 @@ async function layOutRegions(
   return { width: laidOut.width ?? 0, height: laidOut.height ?? 0, regions, lines };
 }
 
-/** Where arrows between regions leave a region: at the height of their part, spread over it, at the side of the other region. */
+/**
+ * Places the ELK ports of cross-region arrows: level with their component, evenly spaced, on the side that faces the
+ * peer.
+ */
 function portsOf(
   { region, parts, width }: PlacedRegion,
   between: readonly Arrow[],
@@ -192,7 +195,7 @@ function portsOf(
   });
 }
 
-/** The second region faces the first one, so that what they say to each other has the shortest way. */
+/** Mirrors a region horizontally, to shorten the arrows between the two serving regions. */
 function mirrored({ parts, lines, width, ...placed }: PlacedRegion): PlacedRegion {
   const flip = <Flat extends Box>(box: Flat): Flat => ({ ...box, x: width - box.x - box.width });
   return {
@@ -207,7 +210,7 @@ function mirrored({ parts, lines, width, ...placed }: PlacedRegion): PlacedRegio
   };
 }
 
-/** Leads a line on from a region's border to the part that it is about. */
+/** Extends a line from the region borders to the components that it connects. */
 function reachingParts({ points, ...line }: Line, regions: readonly PlacedRegion[]): Line {
   const { arrow } = line;
   const sideOf = (name: string, part: string, { x, y }: Point): Point => {
@@ -238,19 +241,19 @@ function lineOf({ sections, labels }: ElkExtendedEdge, arrow: Arrow | undefined,
 }
 
 function labelOf({ from, to, ports, fromRegion, toRegion }: Arrow): string {
-  // Within a region one arrow is drawn for all that send lines.
-  const lines = fromRegion === toRegion ? 'lines of every machine' : 'lines';
+  // Within a region, one arrow represents all log senders.
+  const lines = fromRegion === toRegion ? 'logs of all instances' : 'logs';
   return [ports.join(', '), to === 'log routers' ? lines : (WORDS[`${from} ${to}`] ?? '')].join(' ').trim();
 }
 
 function sizeOf({ name, zones }: Part) {
-  if (name !== 'ring') return { width: PART_WIDTH, height: PART_HEIGHT };
+  if (name !== 'Cassandra') return { width: PART_WIDTH, height: PART_HEIGHT };
   return { width: Math.max(zones.length * (RING_NODE_WIDTH + 10) + 14, 150), height: RING_HEIGHT };
 }
 
 function part({ parts }: PictureRegion, index: number): Part {
   const found = parts[index];
-  if (found === undefined) throw new RangeError(`part ${index} was laid out, and is not there`);
+  if (found === undefined) throw new RangeError(`the layout contains unknown component ${index}`);
   return found;
 }
 

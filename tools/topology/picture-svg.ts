@@ -1,4 +1,4 @@
-/** docs/topology.svg: the picture of an environment as it is drawn, readable on light and on dark paper. */
+/** Renders docs/topology.svg, with light and dark color schemes. */
 
 import type { Topology } from './model.ts';
 import { pictureGraph } from './picture-graph.ts';
@@ -7,27 +7,27 @@ import { type Box, type Line, layOut, type PlacedPart, type PlacedRegion, type P
 const MARGIN = 24;
 const TITLE_HEIGHT = 40;
 const INTERNET_HEIGHT = 34;
-/** Between the internet and the regions that it reaches. */
+/** The vertical gap between the internet bar and the regions. */
 const INTERNET_GAP = 46;
 const FOOT_HEIGHT = 30;
 const LEGEND_ROW = 26;
 const CORNER = 8;
 
 const LEGEND = [
-  'a cluster: machines in zones, behind a balancer of their own',
-  'no route to the internet: AWS is reached by endpoints in the network',
-  'who opens connections to whom, and on which TCP port',
-  'log lines: every machine sends them, one arrow is drawn',
+  'a service: instances across zones, behind a load balancer',
+  'no route to the internet: AWS is reached through VPC endpoints',
+  'connection direction and TCP port',
+  'logs: one arrow represents all instances',
 ];
 const STORY = [
-  'Webheads answer clients. They read the ring themselves, and cannot write.',
-  'Token servers say which storage node has whose data, and sign tokens for it.',
-  'Dbwriters write: every change is a command that one of them sends.',
-  'Keysigners alone hold the key that signs, and can call nobody outside.',
-  'Each region goes on without the other; the ring carries data across.',
-  'The witness breaks ties between both about who has which e-mail.',
+  'Webheads serve clients. They read from Cassandra but cannot write.',
+  'Token servers assign users to storage nodes and sign their tokens.',
+  'Dbwriters perform all writes, on behalf of the other services.',
+  'Only keysigners hold the signing keys. They have no internet access.',
+  'Each region can run without the other. Cassandra replicates the data.',
+  'The witness breaks ties over which account owns an email address.',
 ];
-const FOOT = 'Drawn from the templates by npm run docs. All that is allowed stands in docs/flow-matrix.md.';
+const FOOT = 'Generated from the templates by npm run docs. docs/flow-matrix.md lists every allowed connection.';
 
 const STYLE = `
   svg { color-scheme: light dark; --paper: #ffffff; --ink: #1d2733; --soft: #5b6876; --region: #f4f6f9; --edge: #c9d2dc;
@@ -43,7 +43,7 @@ const STYLE = `
   .label { fill: var(--ink); font-size: 11px; } .behind { fill: var(--paper); opacity: 0.85; } .behindregion { fill: var(--region); opacity: 0.9; }
   .internet { fill: var(--chip); stroke: var(--open); stroke-width: 1.4; } marker path { fill: var(--line); }`;
 
-/** The picture of a two-region environment. The same templates give the same bytes. */
+/** Renders the diagram of a two-region environment. The output is deterministic. */
 export async function topologyPicture(topology: Topology): Promise<string> {
   const graph = pictureGraph(topology);
   const { width, height, regions, lines } = await layOut(graph);
@@ -53,15 +53,15 @@ export async function topologyPicture(topology: Topology): Promise<string> {
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${all.width} ${all.height}" width="${all.width}" height="${all.height}" role="img" aria-labelledby="title description">`,
     `<title id="title">The topology of ${graph.title}</title>`,
-    `<desc id="description">Regions ${names}: clusters behind balancers, the ring by zones, log routers and search, with the ports between them.</desc>`,
+    `<desc id="description">Regions ${names}: services behind load balancers, Cassandra nodes by zone, log routers and OpenSearch, with the ports between them.</desc>`,
     `<style>${STYLE}\n</style>`,
     '<defs><marker id="end" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="7" markerHeight="7" orient="auto-start-reverse"><path d="M0 0 8 4 0 8z"/></marker></defs>',
     `<rect class="paper" width="${all.width}" height="${all.height}"/>`,
-    text({ x: MARGIN, y: MARGIN + 18 }, `${graph.title}: who calls whom`, 'title'),
+    text({ x: MARGIN, y: MARGIN + 18 }, `${graph.title}: network topology`, 'title'),
     `<rect class="internet" x="${MARGIN}" y="${MARGIN + TITLE_HEIGHT}" width="${round(width)}" height="${INTERNET_HEIGHT}" rx="${CORNER}"/>`,
     text(
       { x: MARGIN + width / 2, y: MARGIN + TITLE_HEIGHT + 22 },
-      'clients on the internet, sent to the nearest region that is well',
+      'internet clients, routed to the nearest healthy region',
       'head',
       'middle',
     ),
@@ -106,7 +106,7 @@ function drawPart({ part, ...box }: PlacedPart): readonly string[] {
   ];
 }
 
-/** Zones stand side by side along the foot of a part. */
+/** Positions the zones side by side along the bottom of a component. */
 function chipBox({ x, y, width, height }: Box, index: number, count: number): Box {
   const gap = 8;
   const chipWidth = (width - 24 - gap * (count - 1)) / count;
@@ -135,10 +135,10 @@ function drawLine({ points, label, bothWays, arrow }: Line, behind: string): rea
   ];
 }
 
-/** Clusters that clients call. */
+/** The internet-facing services. */
 const REACHED: readonly string[] = ['webhead', 'tokenserver'];
 
-/** From the internet to the parts of a region that it reaches. */
+/** Draws the arrows from the internet to a region's public services. */
 function drawArrival({ parts, x, y }: PlacedRegion): readonly string[] {
   return parts
     .filter(({ part }) => REACHED.includes(part.name))
@@ -153,7 +153,7 @@ function drawArrival({ parts, x, y }: PlacedRegion): readonly string[] {
     });
 }
 
-/** Between the regions, above what they say to each other. */
+/** Positions the legend between the regions, above the cross-region arrows. */
 function legendPlace([first]: readonly PlacedRegion[]): Point {
   return { x: (first?.x ?? 0) + (first?.width ?? 0) + 40, y: first?.y ?? 0 };
 }
@@ -179,7 +179,7 @@ function text({ x, y }: Point, content: string, kind: string, anchor: 'start' | 
   return `<text class="${kind}" x="${round(x)}" y="${round(y)}"${anchor === 'start' ? '' : ` text-anchor="${anchor}"`}>${escaped}</text>`;
 }
 
-/** Numbers as short as they can be, and the same on every machine. */
+/** Rounds to one decimal, to keep the output short and identical across hosts. */
 function round(value: number): number {
   return Math.round(value * 10) / 10;
 }

@@ -1,34 +1,34 @@
-/** Names and ARNs as people read them: the same words in every environment and region. */
+/** Shortens names and ARNs into readable labels that are the same in every environment and region. */
 
 import { type AssembledStack, type StackResource, tagOf } from '../../operator/assembly.ts';
 import type { Target } from './values.ts';
 
 const ARN = /^arn:aws:([a-z0-9-]*):([a-z0-9-]*):(\d*|aws):(.+)$/;
-/** How people call what ARNs name. */
+/** Rewrite rules from `SERVICE RESOURCE` to a label. */
 const FORMS: readonly (readonly [RegExp, string])[] = [
   [/^secretsmanager secret:(.*)-\?{6}$/, 'secret $1'],
   [/^logs log-group:/, 'log group '],
   [/^cloudformation stack\/(.*)\/\*$/, 'stack $1'],
-  // What a reference stands for says its kind itself.
+  // A resolved reference already includes its resource kind.
   [/^[a-z0-9]+ [a-z-]+\/(?=(volume|interface|address) of )/, ''],
   [/^ec2 (instance|volume|snapshot|network-interface)\/\*$/, 'any $1'],
   [/^kms key\/\*$/, 'any key'],
-  [/^kms key\/mrk-\*$/, 'any key of several regions'],
+  [/^kms key\/mrk-\*$/, 'any multi-Region key'],
   [/^backup backup-vault:/, 'vault '],
-  [/^es domain\//, 'search domain '],
+  [/^es domain\//, 'OpenSearch domain '],
   [/^s3 /, 'bucket '],
   [/^sqs /, 'queue '],
-  [/^iam root$/, 'the account itself, by policies of its own'],
+  [/^iam root$/, 'the account, through its IAM policies'],
   [/^iam role\/(.*\/)?/, 'role '],
 ];
-/** Services of which an environment has one thing for all its regions. */
+/** Services with a single resource per environment, shared by all regions. */
 const ONCE = ['es'];
-/** What CloudFormation's ids end in. */
+/** The hash suffix of a logical id. */
 const ID_HASH = /[0-9A-F]{8}$/;
 
 /**
- * A text of a stack without names of its environment, region, node or release.
- * An ARN is shortened to its service and what follows the account; a region other than the stack's own is mentioned.
+ * Replaces environment, region, node and release names with placeholders. An ARN is shortened to its service and
+ * resource, with a note if it is in another region.
  */
 export function readableText(text: string, stack: AssembledStack): string {
   const [, service, region, , rest] = ARN.exec(text) ?? [];
@@ -40,7 +40,7 @@ export function readableText(text: string, stack: AssembledStack): string {
   return `${form === undefined ? named : named.replace(...form)}${place}`;
 }
 
-/** What a reference stands for: by the name that the resource is tagged with, its own name or description, or its id. */
+/** Labels a referenced resource by its Name tag, name property, description or logical id. */
 export function referenceName({
   stack,
   id,
@@ -61,7 +61,7 @@ const KINDS: Readonly<Record<string, string>> = {
   'AWS::EC2::Volume': 'volume of',
   'AWS::KMS::Key': 'key of',
   'AWS::KMS::ReplicaKey': 'key of',
-  'AWS::OpenSearchService::Domain': 'search domain',
+  'AWS::OpenSearchService::Domain': 'OpenSearch domain',
   'AWS::S3::Bucket': 'bucket',
   'AWS::S3::BucketPolicy': 'bucket by',
   'AWS::SNS::Topic': 'topic',
@@ -74,7 +74,7 @@ const KINDS: Readonly<Record<string, string>> = {
 function withoutNames(text: string, { environment = 'release', account, region }: AssembledStack): string {
   return (
     text
-      // The operator's own domain: mail is sent in its name.
+      // The operator's domain, from which email is sent.
       .replaceAll(/(\bidentity\/|@)[a-z0-9-]+(\.[a-z0-9-]+)+/g, '$1ZONE')
       .replaceAll(new RegExp(`\\b${environment}\\b`, 'g'), 'ENV')
       .replaceAll(account, 'ACCOUNT')

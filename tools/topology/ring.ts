@@ -1,4 +1,4 @@
-/** The ring, as the user data of its nodes describes it. */
+/** Reads the Cassandra cluster's layout from its nodes' user data. */
 
 import { items, keyOf, resourcesOf, type StackResource, tagOf } from '../../operator/assembly.ts';
 import type { Machines } from './machines.ts';
@@ -8,24 +8,24 @@ import type { SecurityGroup } from './security-groups.ts';
 export interface RingNode {
   readonly name: string;
   readonly address: string;
-  /** The region, by Cassandra's name for it. */
+  /** The Cassandra data center, which is the region. */
   readonly dataCentre: string;
   readonly rack: string;
-  /** The zone of its machine, for example `us-east-1a`. */
+  /** The instance's Availability Zone, for example `us-east-1a`. */
   readonly zone: string;
-  /** Addresses of its seeds. */
+  /** The seed nodes' IP addresses. */
   readonly seeds: readonly string[];
   readonly replicationFactor: number;
-  /** Whether it holds the claims only, as a witness does. */
+  /** Whether the node is a witness, which stores only claims. */
   readonly holdsClaimsOnly: boolean;
   readonly machines: Machines;
-  /** The interface of its address, and its volume: where they stand. */
+  /** The Availability Zones of the node's network interface and volume. */
   readonly interfaceZone: string;
   readonly volumeZone: string;
   readonly group: SecurityGroup;
 }
 
-/** @throws RangeError for a node whose interface or volume is not there, or is there twice. */
+/** @throws RangeError unless each node has exactly one network interface and one volume. */
 export function readRing({ stacks, machines, networks, groups, values }: Topology): readonly RingNode[] {
   return machines
     .filter(({ role }) => role === 'ring-node')
@@ -42,7 +42,7 @@ export function readRing({ stacks, machines, networks, groups, values }: Topolog
       } = ownInterface.resource.Properties ?? {};
       const groupTarget = values.target(items(groupSet)[0], ownInterface.stack);
       const group = groups.find(({ key }) => groupTarget !== undefined && key === keyOf(groupTarget));
-      if (group === undefined) throw new RangeError(`${keyOf(ownInterface)} bears no group of ours`);
+      if (group === undefined) throw new RangeError(`${keyOf(ownInterface)} has no security group from these stacks`);
       return {
         name: settings['RING_NODE_NAME'] ?? '',
         address: String(address),
@@ -60,13 +60,13 @@ export function readRing({ stacks, machines, networks, groups, values }: Topolog
     });
 }
 
-/** @param tag `key=value`, as a machine looks for it. */
+/** @param tag the `key=value` tag by which the instance finds the resource. */
 function taggedResource(places: readonly StackResource[], tag = '', node = ''): StackResource {
   const at = tag.indexOf('=');
   const found = places.filter(({ resource }) => tagOf(resource, tag.slice(0, at)) === tag.slice(at + 1));
   const [first, second] = found;
   if (first === undefined || second !== undefined) {
-    throw new RangeError(`${node} looks for ${tag}, which ${found.length} resources have; allowed: one`);
+    throw new RangeError(`${node}: expected one resource tagged ${tag}, found ${found.length}`);
   }
   return first;
 }

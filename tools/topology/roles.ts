@@ -1,4 +1,4 @@
-/** IAM roles as the templates write them: who may take each, and what each may do. */
+/** Reads IAM roles, trust policies and resource-based policies from templates. */
 
 import {
   type AssembledStack,
@@ -14,11 +14,11 @@ import type { Target, Values } from './values.ts';
 
 export interface Statement {
   readonly effect: string;
-  /** The principals of a resource's own policy: `*`, a service or an ARN. */
+  /** In a resource-based policy: `*`, a service or an ARN. */
   readonly principals: readonly string[];
   readonly actions: readonly string[];
   readonly resources: readonly string[];
-  /** By operator and key, as IAM writes them. */
+  /** One entry per condition operator and key. */
   readonly conditions: readonly {
     readonly operator: string;
     readonly key: string;
@@ -29,14 +29,14 @@ export interface Statement {
 export interface IamRole extends StackResource {
   readonly key: string;
   readonly description: string;
-  /** Who may assume the role. */
+  /** The trust policy. */
   readonly trusted: readonly Statement[];
   readonly statements: readonly Statement[];
-  /** ARNs of AWS's own policies. */
+  /** ARNs of the attached AWS managed policies. */
   readonly managedPolicies: readonly string[];
 }
 
-/** How a reference is written in ARNs. */
+/** Formats a reference that appears inside an ARN. */
 type Naming = (target: Target) => string;
 
 export function readRoles(stacks: readonly AssembledStack[], values: Values, naming?: Naming): readonly IamRole[] {
@@ -54,12 +54,12 @@ export function readRoles(stacks: readonly AssembledStack[], values: Values, nam
   });
 }
 
-/** A resource policy: which other principals may do what with the resource. */
+/** A resource-based policy. */
 interface ResourcePolicy extends StackResource {
   readonly statements: readonly Statement[];
 }
 
-/** Where each kind of resource has its policy. */
+/** The property that holds each resource type's policy. */
 const POLICY_PROPERTIES: Readonly<Record<string, string>> = {
   'AWS::KMS::Key': 'KeyPolicy',
   'AWS::KMS::ReplicaKey': 'KeyPolicy',
@@ -125,7 +125,7 @@ function conditionsOf(
   );
 }
 
-/** IAM takes a list of one as the one. */
+/** IAM accepts a single value in place of a one-element list. */
 function listOf(value: TemplateValue | undefined): readonly TemplateValue[] {
   if (value === undefined) return [];
   return Array.isArray(value) ? value : [value];

@@ -1,4 +1,4 @@
-/** Security groups as the templates declare them: their members, subnets and rules. */
+/** Reads security groups, with their members, subnets and rules, from templates. */
 
 import {
   type AssembledStack,
@@ -14,14 +14,14 @@ import type { Machines } from './machines.ts';
 import type { Networks, Subnet } from './network.ts';
 import type { Values } from './values.ts';
 
-/** What has the addresses behind a group. */
+/** A resource that a security group is attached to. */
 interface GroupMember extends StackResource {
   readonly subnets: readonly Subnet[];
 }
 
 export interface SecurityGroup extends StackResource {
   readonly key: string;
-  /** Its members, in the template's words: for example `keysigner machines`. */
+  /** The group's description, for example `keysigner machines`. */
   readonly name: string;
   readonly bearers: readonly GroupMember[];
   /** Subnets of its members. */
@@ -29,7 +29,7 @@ export interface SecurityGroup extends StackResource {
   readonly rules: readonly Rule[];
 }
 
-/** The other end of a rule: a group by its key, addresses, or a list of addresses that AWS keeps. */
+/** A rule's peer: a security group key, a CIDR block or a prefix list. */
 type Peer = { readonly group: string } | { readonly cidr: string } | { readonly prefixList: string };
 
 export interface Rule extends StackResource {
@@ -74,7 +74,7 @@ function bearersOfMachines(machines: readonly Machines[]): readonly MemberOfGrou
   return machines.map((machine) => ({ ...machine, groups: machine.groups.map(keyOf) }));
 }
 
-/** The properties in which each type of resource names its subnets and groups. */
+/** Extracts the subnets and security groups of each resource type. */
 const BEARERS: Readonly<Record<string, (properties: Properties) => readonly [TemplateValue[], TemplateValue[]]>> = {
   'AWS::ElasticLoadBalancingV2::LoadBalancer': (balancer) => [
     [...items(balancer['Subnets']), ...items(balancer['SubnetMappings']).map((one) => members(one)['SubnetId'] ?? '')],
@@ -113,7 +113,7 @@ function otherBearers(
   });
 }
 
-/** Rules that are resources of their own. */
+/** Reads standalone ingress and egress resources. */
 function rulesBeside(stacks: readonly AssembledStack[], values: Values): readonly Rule[] {
   return resourcesOf(stacks, ...Object.keys(RULES)).map((place) => {
     const properties = place.resource.Properties ?? {};
@@ -122,14 +122,14 @@ function rulesBeside(stacks: readonly AssembledStack[], values: Values): readonl
   });
 }
 
-/** Rules in the group itself, but for the one that lets nothing through: no packet goes to the address of nobody. */
+/** Reads inline rules, except the dummy egress rule that blocks all outbound traffic. */
 function rulesWithin(stacks: readonly AssembledStack[], values: Values): readonly Rule[] {
   return resourcesOf(stacks, 'AWS::EC2::SecurityGroup').flatMap((place) => {
     const { SecurityGroupIngress: ingress, SecurityGroupEgress: egress } = place.resource.Properties ?? {};
     const read = (way: Rule['way']) => (rule: TemplateValue) =>
       readRule({ place, way, properties: members(rule), group: keyOf(place) }, values);
-    // Without a rule, CloudFormation lets a group send everything everywhere.
-    const unsaid: Properties = { IpProtocol: '-1', CidrIp: '0.0.0.0/0', Description: 'no rule says otherwise' };
+    // A group without egress rules allows all outbound traffic.
+    const unsaid: Properties = { IpProtocol: '-1', CidrIp: '0.0.0.0/0', Description: 'default egress rule' };
     const out = egress === undefined ? [unsaid] : items(egress).filter((rule) => !letsNothingOut(members(rule)));
     return [...items(ingress).map(read('in')), ...out.map(read('out'))];
   });
@@ -171,6 +171,6 @@ function peerOf(way: Rule['way'], properties: Properties, stack: AssembledStack,
 
 function groupKey(value: TemplateValue | undefined, stack: AssembledStack, values: Values): string {
   const target = values.target(value, stack);
-  if (target === undefined) throw new RangeError(`${stack.name} names a security group that is none of ours`);
+  if (target === undefined) throw new RangeError(`${stack.name} refers to a security group outside these stacks`);
   return keyOf(target);
 }

@@ -1,4 +1,7 @@
-/** `node tools/topology/synthesize-command.ts FOLDER [HASH]`, in the project's folder: writes the unchecked assembly of all environments. */
+/**
+ * `node tools/topology/synthesize-command.ts FOLDER [HASH]`: synthesizes all environments without validation. Run it
+ * from the project root.
+ */
 
 import { loadEnvironments } from '../../regions/environments.ts';
 import { reportFaults } from '../report-faults.ts';

@@ -1,4 +1,4 @@
-/** Synthesizes the stacks of the current sources, for tools that compare them with others. */
+/** Synthesizes the working tree's stacks, for the tools that compare or document them. */
 
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -15,7 +15,7 @@ export function synthesizeNow(): readonly AssembledStack[] {
   const folder = mkdtempSync(join(BUILD, 'synth-'));
   try {
     const program = join(folder, 'synthesize.cjs');
-    // As CommonJS, the program loads of the CDK only what it uses, in half of the time.
+    // A CommonJS bundle loads CDK modules lazily, which halves the time.
     buildSync({
       entryPoints: ['tools/topology/synthesize-command.ts'],
       outfile: program,
@@ -31,7 +31,7 @@ export function synthesizeNow(): readonly AssembledStack[] {
       env: { ...process.env, NODE_COMPILE_CACHE: resolve(BUILD, 'compile-cache') },
       stdio: ['ignore', 'ignore', 'inherit'],
     });
-    if (status !== 0) throw new SynthesisFailed('the templates of these sources could not be made');
+    if (status !== 0) throw new SynthesisFailed('the templates could not be synthesized');
     return readAssembly(assembly);
   } finally {
     rmSync(folder, { recursive: true, force: true });

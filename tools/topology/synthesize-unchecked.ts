@@ -6,7 +6,7 @@ import { App } from 'aws-cdk-lib';
 import { createTopology } from '../../lib/stacks/topology.ts';
 import type { Environments } from '../../regions/environments.ts';
 
-/** Stands for the release's hash, on which nothing that is read from this assembly depends. */
+/** A placeholder release hash. No consumer of this assembly depends on the real one. */
 const CONTENT_HASH = '0'.repeat(64);
 
 /**

@@ -1,13 +1,13 @@
-/** User data read back: the role that it starts and the settings files that it writes. */
+/** Parses EC2 user data into the role that it starts and the settings files that it writes. */
 
 import { items, members, type TemplateValue } from '../../operator/assembly.ts';
 
 export interface UserData {
-  /** Undefined where the release in the image has no program for the machine. */
+  /** Undefined if the AMI's release has no program for this role. */
   readonly role: string | undefined;
-  /** The units that it starts. */
+  /** The systemd units that it starts. */
   readonly units: readonly string[];
-  /** Settings by the name of their file below /etc/picl-idp, without `.env`. */
+  /** Settings by file name in /etc/picl-idp, without `.env`. */
   readonly files: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 
@@ -18,9 +18,9 @@ const NOT_STARTED = /^# picl-idp-[a-z-]+\.service is not started: /;
 const PREAMBLE = ['#!/bin/sh', 'set -eu'];
 
 /**
- * The script in a launch template, which has it as a list of lines, or, in older commits, as one text.
- * A value from another stack, which is known only during the deploy, is written as `<STACK:OUTPUT>`.
- * @returns undefined when it has any other intrinsic function.
+ * Extracts the script from a launch template, which stores a list of lines or, in older commits, one string.
+ * Cross-stack values are written as `<STACK:OUTPUT>`.
+ * @returns undefined if the script contains any other intrinsic function.
  */
 export function scriptOf(userData: TemplateValue | undefined): string | undefined {
   const { 'Fn::Base64': encoded } = members(userData);
@@ -39,7 +39,7 @@ function textOf(value: TemplateValue | undefined): string | undefined {
     : undefined;
 }
 
-/** @throws RangeError that shows the line which is neither a setting nor the start of a role. */
+/** @throws RangeError for a line that neither writes a setting nor starts a unit. */
 export function readUserData(text: string): UserData {
   const files: Record<string, Record<string, string>> = {};
   const commands: string[] = [];
@@ -54,7 +54,7 @@ export function readUserData(text: string): UserData {
       files[file] = open;
     } else if (!PREAMBLE.includes(line)) commands.push(line);
   }
-  if (open !== undefined) throw new RangeError('user data leaves a file open');
+  if (open !== undefined) throw new RangeError('user data has an unterminated heredoc');
   return { ...readStarts(commands), files };
 }
 

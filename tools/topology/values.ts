@@ -1,4 +1,4 @@
-/** What a template's value stands for once everything is deployed: text, or an attribute of a resource, in whatever stack and region. */
+/** Resolves template values to text or to resource attributes, across stacks and regions. */
 
 import {
   type AssembledStack,
@@ -9,30 +9,31 @@ import {
   type TemplateValue,
 } from '../../operator/assembly.ts';
 
-/** A resource, and which value of it is meant: an attribute's name, or `Ref`. */
+/** A referenced resource and attribute. The attribute is `Ref` for a plain reference. */
 export interface Target extends StackResource {
   readonly attribute: string;
 }
 
-/** Follows references between stacks. Every method throws a RangeError for a reference that leads nowhere. */
+/** Resolves references between stacks. Every method throws a RangeError for a dangling reference. */
 export interface Values {
-  /** The resource that a value is an attribute of; nothing for a literal, and for text that only contains references. */
+  /** Returns the referenced resource, or undefined for a literal or a joined string. */
   target(value: TemplateValue | undefined, stack: AssembledStack): Target | undefined;
-  /** A value as text, in which each reference is written by `name`. */
+  /** Renders a value as text, formatting each reference with `name`. */
   text(value: TemplateValue | undefined, stack: AssembledStack, name?: (target: Target) => string): string;
 }
 
-/** @param stacks among which references are followed: those of one environment, or of releases. */
+/** @param stacks the stacks among which references are resolved: one environment, or the release stacks. */
 export function createValues(stacks: readonly AssembledStack[]): Values {
   const exports = indexExports(stacks);
 
-  /** The value behind references to other stacks, and the stack in which it is written. */
+  /** Follows cross-stack references to the original value and the stack that defines it. */
   function origin(value: TemplateValue | undefined, stack: AssembledStack): Written {
     const object = members(value);
     if ('Fn::ImportValue' in object) {
       const name = text(object['Fn::ImportValue'], stack);
       const found = exports.get(exportKey(stack, name));
-      if (found === undefined) throw new RangeError(`${stack.name} imports ${name}, which no stack there exports`);
+      if (found === undefined)
+        throw new RangeError(`${stack.name} imports ${name}, which no stack in its region exports`);
       return origin(found.value, found.stack);
     }
     if ('Fn::GetStackOutput' in object) {
@@ -40,7 +41,7 @@ export function createValues(stacks: readonly AssembledStack[]): Values {
       const other = stacks.find((one) => one.name === name && one.region === (region ?? stack.region));
       const found = other?.template.Outputs?.[String(output)];
       if (other === undefined || found === undefined) {
-        throw new RangeError(`${stack.name} reads ${output} of ${name} in ${region}, which is not there`);
+        throw new RangeError(`${stack.name} reads ${output} of ${name} in ${region}, which does not exist`);
       }
       return origin(found.Value, other);
     }
@@ -98,7 +99,7 @@ function indexExports(stacks: readonly AssembledStack[]): ReadonlyMap<string, Wr
   );
 }
 
-/** Exports are known in one account and region. */
+/** Exports are scoped to an account and region. */
 function exportKey({ account, region }: AssembledStack, name: string): string {
   return `${account} ${region} ${name}`;
 }

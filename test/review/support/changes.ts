@@ -1,4 +1,4 @@
-/** Changes of `regions/` that people really make. One synthesis serves several where they touch different layers. */
+/** Typical edits to `regions/`. Edits that affect different layers share one synthesis. */
 
 import { prod } from '../../fixtures/regions/prod.ts';
 import type { Changes } from '../../regions/changed-environments.ts';
@@ -29,7 +29,7 @@ export const CHANGED = {
   },
   otherOrder: { environment: 'prod', changes: { 'prod.regions': [second, first, third] } },
   otherName: { environment: 'prod', changes: { 'prod.accountsName': 'login.idp.example.org' } },
-  /** In the layers data, services and monitoring, in this order. */
+  /** Affects the data, services and monitoring layers, in that order. */
   oneInEachLayer: {
     environment: 'prod',
     changes: {
@@ -67,7 +67,7 @@ function recordedImages(): Changes {
     ]),
   );
   return {
-    // Images are baked in one account, which an environment that keeps data shares with no other.
+    // Images are baked in one account, and prod cannot share its account because it retains data.
     prod: undefined,
     'loadtest.images': 'recorded',
     ...Object.fromEntries(nodes),

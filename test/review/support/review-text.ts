@@ -1,4 +1,4 @@
-/** What a reviewer reads of two times of some stacks. */
+/** Helpers that render a review of two sets of stacks and split it into sections. */
 
 import type { AssembledStack } from '../../../operator/assembly.ts';
 import type { Accepted } from '../../../tools/guard/accepted.ts';
@@ -9,7 +9,7 @@ import type { SourceChanges } from '../../../tools/review/sources.ts';
 
 export const BASE = '453fd66f0a1b2c3d4e5f60718293a4b5c6d7e8f9';
 export const ONE_FILE = { files: 1, packages: [] };
-/** No program changes. */
+/** No application code changes. */
 export const NO_SOURCES: SourceChanges = {
   programs: { files: 0, packages: [] },
   releases: { before: () => ({}), after: () => ({}) },
@@ -20,7 +20,7 @@ export const NO_SOURCES: SourceChanges = {
   recorded: new Map(),
 };
 
-/** The review of a change as its reader has it. */
+/** Renders the review as Markdown. */
 export function reviewText(
   before: readonly AssembledStack[],
   after: readonly AssembledStack[],
@@ -30,7 +30,7 @@ export function reviewText(
   return reviewMarkdown(reviewChange(BASE, compareStacks({ before, after }, accepted), sources));
 }
 
-/** The lines of each part by its title; what stands before them is the `verdict`. */
+/** Returns each section's lines by title. The text before the first section is under `verdict`. */
 export function partsOf(text: string): Readonly<Record<string, readonly string[]>> {
   const [first = '', ...parts] = text.split('\n## ');
   const lines = (part: string) => part.split('\n').filter((line) => line !== '');

@@ -1,4 +1,7 @@
-/** A program that prints the stacks of each changed environment as JSON: by itself it is twice as fast as within a test. */
+/**
+ * Prints the stacks of each changed environment as JSON. A separate process is twice as fast as synthesizing inside
+ * Jest.
+ */
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +20,7 @@ process.env['CDK_VALIDATION'] = 'false';
 const stacks = Object.entries(CHANGED).map(([name, one]) => [name, synthesize(one)]);
 process.stdout.write(JSON.stringify(Object.fromEntries(stacks)));
 
-/** Around the release of `sharedStacks`, so that nothing differs but what is changed. */
+/** Uses the same release hash as `sharedStacks`, so that only the edits differ. */
 function synthesize({ changes, environment }: (typeof CHANGED)[keyof typeof CHANGED]): readonly AssembledStack[] {
   const { environments, recorded, releases } = changedEnvironments(changes);
   const read = readEnvironments(environments, recorded, releases);

@@ -1,4 +1,4 @@
-/** One assembly of all environments for every file of tests: written once for each state of the sources, and found again. */
+/** Synthesizes one assembly that all test files share, cached by a hash of the sources. */
 
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type AssembledStack, readAssembly, stacksOf } from '../../../operator/assembly.ts';
 import { readTopology, type Topology } from '../../../tools/topology/model.ts';
 
-/** Everything that decides an assembly: programs of `app/` say which settings they take, and `tools/topology` how it is written. */
+/** Inputs of the cache key. `app/` defines the settings, and `tools/topology` runs the synthesis. */
 const SOURCES = [
   'app',
   'lib',
@@ -19,18 +19,18 @@ const SOURCES = [
   'package-lock.json',
 ];
 const FOLDER = '.build/topology-tests';
-/** No run of the tests takes so long: whoever uses a folder that old is gone. */
+/** No test run takes this long, so an older directory is no longer in use. */
 const LEFT_OVER_MS_MIN = 3_600_000;
 
-/** Another release than the one in `sharedStacks`, as if a program of a service had changed. */
+/** A release hash that differs from the default of `sharedStacks`, to simulate a code change. */
 export const OTHER_RELEASE = '1'.repeat(64);
 
-/** The stacks of the fixture environments. @param contentHash names the release that instances run. */
+/** Returns the stacks of the fixture environments. @param contentHash the hash of the release that instances run. */
 export function sharedStacks(contentHash = '0'.repeat(64)): readonly AssembledStack[] {
   return stacksWrittenBy('test/fixtures/synthesize.ts', contentHash);
 }
 
-/** The stacks of the environments in regions/. Only for what must hold whatever an adopter puts there. */
+/** Returns the stacks of regions/. Use only for assertions that hold for any adopter's configuration. */
 export function projectStacks(): readonly AssembledStack[] {
   return stacksWrittenBy('tools/topology/synthesize-command.ts', '0'.repeat(64));
 }
@@ -42,7 +42,7 @@ function stacksWrittenBy(program: string, contentHash: string): readonly Assembl
   return readAssembly(folder);
 }
 
-/** One stack. @throws RangeError when there is none of that name. */
+/** @throws RangeError if there is no such stack. */
 export function stackNamed(name: string, stacks = sharedStacks()): AssembledStack {
   const stack = stacks.find((one) => one.name === name);
   if (stack === undefined) throw new RangeError(`there is no stack ${name}`);
@@ -53,7 +53,7 @@ export function sharedTopology(environment: string): Topology {
   return readTopology(stacksOf(sharedStacks(), environment));
 }
 
-/** Several workers may write at once: each folder appears whole or not at all. */
+/** Safe for concurrent Jest workers, because the directory is renamed into place atomically. */
 function write(program: string, folder: string, contentHash: string): void {
   mkdirSync(FOLDER, { recursive: true });
   removeLeftOver();

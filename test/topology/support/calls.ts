@@ -1,24 +1,30 @@
-/** Which services of AWS machines call, by their policies, and through which endpoints. */
+/** Derives from IAM policies which AWS service endpoints each instance calls. */
 
 import { keyOf } from '../../../operator/assembly.ts';
 import type { Machines } from '../../../tools/topology/machines.ts';
 import type { Topology } from '../../../tools/topology/model.ts';
 import type { IamRole, Statement } from '../../../tools/topology/roles.ts';
 
-/** Services whose endpoint has another name than their actions. `es` is no endpoint: the search domain has addresses of its own. */
+/**
+ * Services whose endpoint name differs from their IAM prefix. OpenSearch needs no endpoint, because the domain has VPC
+ * addresses.
+ */
 const ENDPOINT_NAMES: Readonly<Record<string, string | undefined>> = {
   cloudwatch: 'monitoring',
   ses: 'email',
   es: undefined,
 };
 
-/** What AWS's own policies let a machine call as soon as it runs. */
+/** The services that each AWS managed policy lets an instance call. */
 const MANAGED_POLICIES: Readonly<Record<string, readonly string[]>> = {
   'arn:aws:iam::aws:policy/AmazonSSMManagedInstanceCore': ['ssm', 'ssmmessages', 'ec2messages'],
   'arn:aws:iam::aws:policy/EC2InstanceProfileForImageBuilder': ['imagebuilder', 's3', 'logs', 'kms'],
 };
 
-/** The services that a role calls, by the names of their endpoints, in their order. @throws RangeError for an unknown policy of AWS's own. */
+/**
+ * Returns the sorted endpoint names of the services that a role can call. @throws RangeError for an unknown managed
+ * policy.
+ */
 export function servicesCalled({ description, statements, managedPolicies }: IamRole): readonly string[] {
   const own = statements
     .filter((statement) => statement.effect === 'Allow' && !isThroughAnotherService(statement))
@@ -26,21 +32,20 @@ export function servicesCalled({ description, statements, managedPolicies }: Iam
     .flatMap((prefix) => (prefix in ENDPOINT_NAMES ? (ENDPOINT_NAMES[prefix] ?? []) : [prefix]));
   const managed = managedPolicies.flatMap((arn) => {
     const services = MANAGED_POLICIES[arn];
-    if (services === undefined)
-      throw new RangeError(`${description}: what ${arn} lets a machine call is not known here`);
+    if (services === undefined) throw new RangeError(`${description}: ${arn} is missing from MANAGED_POLICIES`);
     return services;
   });
   return [...new Set([...own, ...managed])].sort();
 }
 
-/** The IAM role of machines. @throws RangeError where it is none of ours. */
+/** Returns the instances' IAM role. @throws RangeError if it is not in these stacks. */
 export function roleOf({ roles }: Topology, { key, iamRole }: Machines): IamRole {
   const role = roles.find((one) => iamRole !== undefined && one.key === keyOf(iamRole));
-  if (role === undefined) throw new RangeError(`${key} has no role of ours`);
+  if (role === undefined) throw new RangeError(`${key} has no IAM role in these stacks`);
   return role;
 }
 
-/** EC2 uses the key on the machine's behalf; the machine itself never calls KMS. */
+/** EC2 uses the key on the instance's behalf, so the instance never calls KMS itself. */
 function isThroughAnotherService({ conditions }: Statement): boolean {
   return conditions.some(({ key }) => key === 'kms:ViaService');
 }

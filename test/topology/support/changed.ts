@@ -1,10 +1,10 @@
-/** Templates changed by hand, so that a test shows that its question can be answered with no. */
+/** Helpers that mutate templates, so that tests can show that their checks detect violations. */
 
 import type { AssembledStack, Template, TemplateValue } from '../../../operator/assembly.ts';
 import { readTopology, type Topology } from '../../../tools/topology/model.ts';
 import { scriptOf } from '../../../tools/topology/user-data.ts';
 
-/** A resource that may be written to. */
+/** A mutable resource. */
 interface DraftResource {
   Type: string;
   Properties: Record<string, unknown>;
@@ -12,12 +12,12 @@ interface DraftResource {
   UpdatePolicy?: unknown;
 }
 
-/** A template that may be written to. */
+/** A mutable template. */
 export interface Draft {
   Resources: Record<string, DraftResource>;
 }
 
-/** The topology that would be, had one stack another template. @throws RangeError when there is no such stack. */
+/** Returns the topology after mutating one stack's template. @throws RangeError if there is no such stack. */
 export function withChangedStack(
   stacks: readonly AssembledStack[],
   name: string,
@@ -26,7 +26,7 @@ export function withChangedStack(
   return readTopology(changedStacks(stacks, name, change));
 }
 
-/** The same as stacks, for questions that need no model. */
+/** Like `withChangedStack`, but returns the stacks instead of a topology. */
 export function changedStacks(
   stacks: readonly AssembledStack[],
   name: string,
@@ -41,7 +41,10 @@ export function changedStacks(
   });
 }
 
-/** The id of the one resource of a stack of a type whose JSON contains a text. @throws RangeError when there are more, or none. */
+/**
+ * Finds the id of the resource of that type whose JSON contains the text. @throws RangeError unless exactly one
+ * matches.
+ */
 export function idOf(template: Draft, type: string, text: string): string {
   const found = Object.entries(template.Resources).filter(
     ([id, resource]) => resource.Type === type && `${id} ${JSON.stringify(resource)}`.includes(text),
@@ -52,18 +55,21 @@ export function idOf(template: Draft, type: string, text: string): string {
   return first[0];
 }
 
-/** The one resource of a type whose JSON contains a text, to be changed. */
+/** Like `idOf`, but returns the mutable resource. */
 export function resourceIn(template: Draft, type: string, text: string): DraftResource {
   const resource = template.Resources[idOf(template, type, text)];
-  if (resource === undefined) throw new RangeError(`${type} with ${text} is not there`);
+  if (resource === undefined) throw new RangeError(`no ${type} contains ${text}`);
   return resource;
 }
 
-/** Changes the user data of the one launch template whose JSON contains a text. @throws RangeError when the script has no `from`. */
+/**
+ * Edits the user data of the launch template whose JSON contains the text. @throws RangeError if the script lacks
+ * `from`.
+ */
 export function retellMachine(template: Draft, text: string, { from, to }: { from: string; to: string }): void {
   const { LaunchTemplateData: data } = resourceIn(template, 'AWS::EC2::LaunchTemplate', text).Properties;
   const launch = data as { UserData: TemplateValue };
   const script = scriptOf(launch.UserData);
-  if (script?.includes(from) !== true) throw new RangeError(`the machine with ${text} is not told ${from}`);
+  if (script?.includes(from) !== true) throw new RangeError(`the user data of ${text} does not contain ${from}`);
   launch.UserData = { 'Fn::Base64': script.replace(from, to) };
 }

@@ -1,4 +1,4 @@
-/** Simulates the night in which an environment deletes itself, with the imports between its stacks. */
+/** Simulates an environment's nightly teardown, including imports that block a deletion. */
 
 import { type AssembledStack, members, resourcesOf } from '../../../operator/assembly.ts';
 import type { StackReference } from './stack-graph.ts';
@@ -7,14 +7,14 @@ const DAY_MINUTES = 1440;
 const HOUR_MINUTES = 60;
 
 export interface Pass {
-  /** The stack whose schedule it is: with it, its passes are gone. */
+  /** The stack that owns the schedule. Deleting it cancels its remaining attempts. */
   readonly by: string;
   readonly stack: string;
-  /** Minutes since the first pass of the night. */
+  /** Minutes since the teardown started. */
   readonly minute: number;
 }
 
-/** Every pass that the schedules in the templates make in a night, in their order. @throws RangeError for another kind of schedule. */
+/** Lists one night's scheduled deletion attempts in order. @throws RangeError for any other kind of schedule. */
 export function readPasses(stacks: readonly AssembledStack[]): readonly Pass[] {
   const schedules = resourcesOf(stacks, 'AWS::Scheduler::Schedule').map(({ stack: { name: by }, id, resource }) => {
     const { ScheduleExpression: cron, Target: target } = resource.Properties ?? {};
@@ -42,15 +42,15 @@ function timeOf(hour: string, minute: string): number {
 }
 
 export interface Night {
-  /** How long a stack takes to go, in minutes: until then it is there and uses what it imports. */
+  /** How long a stack's deletion takes. Its imports stay in use until then. */
   readonly minutesToGo: (stack: string) => number;
-  /** Passes that do nothing, as when AWS is not there. @default none */
+  /** Selects attempts that fail, as during an AWS outage. @default none */
   readonly fails?: (pass: Pass) => boolean;
 }
 
 /**
- * The stacks that are left in the morning. A pass is refused while a stack that is there imports something of the one that it asks to go,
- * and a schedule asks for nothing once its own stack is gone.
+ * Returns the stacks that survive the teardown. An attempt fails while another stack imports from its target, or once
+ * its schedule has been deleted.
  */
 export function stacksLeft(
   stacks: readonly AssembledStack[],

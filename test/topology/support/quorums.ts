@@ -1,4 +1,4 @@
-/** Which quorums of the ring remain when a part of it is lost. */
+/** Computes which Cassandra quorums survive an outage. */
 
 import { carries } from '../../../tools/topology/flows.ts';
 import type { Topology } from '../../../tools/topology/model.ts';
@@ -6,7 +6,7 @@ import type { RingNode } from '../../../tools/topology/ring.ts';
 
 const STORAGE_PORT = 7000;
 
-/** What is gone. */
+/** The failed zones, regions and links. */
 export interface Loss {
   readonly zones?: readonly string[];
   readonly regions?: readonly string[];
@@ -14,18 +14,18 @@ export interface Loss {
   readonly links?: readonly (readonly [string, string])[];
 }
 
-/** What a region's services can still do. */
+/** The consistency levels that a region can still reach. */
 interface Quorums {
-  /** Everything but claims, in the region itself. */
+  /** LOCAL_QUORUM, used for everything except claims. */
   readonly localQuorum: boolean;
-  /** Claims: creation, password sets and deletion of accounts. */
+  /** SERIAL, used for claims: creating and deleting accounts and setting passwords. */
   readonly serial: boolean;
 }
 
 /**
- * What each region that serves can still do, by its name; a lost region is left out. Every rack of a region holds the same number of
- * replicas: `regions/rules` refuses any other plan.
- * @param flows the allowed connections: without one between their nodes, two regions cannot form a quorum together.
+ * Returns the remaining quorums of each surviving serving region. Assumes that all racks of a region hold equally many
+ * replicas, which `regions/rules` enforces.
+ * @param flows the allowed connections. Two regions need internode flows to form a quorum together.
  */
 export function quorumsAfter(
   nodes: readonly RingNode[],

@@ -1,4 +1,4 @@
-/** The release in the image that machines start from. */
+/** Looks up the release in an instance group's AMI. */
 
 import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
 import { releaseIn } from '../../../regions/releases.ts';
@@ -6,7 +6,7 @@ import type { RecordedRelease } from '../../../regions/schema.ts';
 import type { Machines } from '../../../tools/topology/machines.ts';
 import { fixtureEnvironments } from '../../fixtures/environments.ts';
 
-/** Images that a deploy bakes have the release of these sources. */
+/** Images baked during a deploy contain the working tree's release. */
 export function releaseOf({ imageId }: Pick<Machines, 'imageId'>): RecordedRelease {
   const { recordedImages, releases } = fixtureEnvironments();
   const images = [...recordedImages.service, ...recordedImages.ring];

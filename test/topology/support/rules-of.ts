@@ -1,12 +1,12 @@
-/** What a security group lets through, in lines that a test can write out. */
+/** Formats a security group's rules as strings for test expectations. */
 
 import type { Topology } from '../../../tools/topology/model.ts';
 import type { Rule } from '../../../tools/topology/security-groups.ts';
 
 /**
- * The rules of a group, one line each, in their order as text: `in PORT from SOURCE` or `out PORT to DESTINATION`.
- * A group of the same stack is named by its bearer, another one by stack and bearer.
- * @throws RangeError where a stack has not exactly one group of that bearer.
+ * Returns a group's rules, sorted, as `in PORT from SOURCE` or `out PORT to DESTINATION`. Peer groups are named by
+ * their description, prefixed with the stack name if they are in another stack.
+ * @throws RangeError unless the stack has exactly one group with that description.
  */
 export function rulesOf({ groups }: Topology, stackName: string, bearer: string): readonly string[] {
   const [group, ...others] = groups.filter(({ stack, name }) => stack.name === stackName && name === bearer);

@@ -1,4 +1,4 @@
-/** References between stacks, and the order of deployment that follows from them. */
+/** Finds cross-stack references and dependency cycles. */
 
 import { type AssembledStack, items, members, type TemplateValue } from '../../../operator/assembly.ts';
 import type { Target, Values } from '../../../tools/topology/values.ts';
@@ -6,13 +6,15 @@ import type { Target, Values } from '../../../tools/topology/values.ts';
 export interface StackReference {
   readonly from: AssembledStack;
   readonly to: AssembledStack;
-  /** `strong`: an import, which keeps the other stack from being deleted. `weak`: read once, when the stack is deployed. */
+  /**
+   * `strong`: an import, which blocks deletion of the other stack. `weak`: an output that is read once at deploy time.
+   */
   readonly kind: 'strong' | 'weak';
-  /** What is referred to; nothing for a literal. */
+  /** The referenced resource, or undefined for a literal. */
   readonly target: Target | undefined;
 }
 
-/** Every reference between stacks, each pair and value once. */
+/** Lists the distinct cross-stack references. */
 export function readReferences(stacks: readonly AssembledStack[], values: Values): readonly StackReference[] {
   return stacks.flatMap((from) => {
     const written = new Map(intrinsicsIn(from).map((value) => [JSON.stringify(value), value]));
@@ -20,13 +22,13 @@ export function readReferences(stacks: readonly AssembledStack[], values: Values
       const kind = 'Fn::ImportValue' in members(value) ? 'strong' : 'weak';
       const to = stacks.find(({ name }) => name === ownerOf(value, from, stacks));
       if (to === undefined)
-        throw new RangeError(`${from.name} refers to a stack that is not there: ${JSON.stringify(value)}`);
+        throw new RangeError(`${from.name} refers to a stack that does not exist: ${JSON.stringify(value)}`);
       return { from, to, kind, target: values.target(value, from) };
     });
   });
 }
 
-/** Stacks that need each other in a circle, as they follow each other; empty when there is none. */
+/** Returns the stack names along a dependency cycle, or `[]` if there is none. */
 export function findCycle(needs: ReadonlyMap<string, readonly string[]>): readonly string[] {
   const done = new Set<string>();
   const visit = (name: string, above: readonly string[]): readonly string[] => {
@@ -55,7 +57,7 @@ function ownerOf(value: TemplateValue, from: AssembledStack, stacks: readonly As
   )?.name;
 }
 
-/** Every place of a stack in which it refers to another one. */
+/** Lists a stack's `Fn::ImportValue` and `Fn::GetStackOutput` expressions. */
 function intrinsicsIn({ template }: AssembledStack): readonly TemplateValue[] {
   const found: TemplateValue[] = [];
   const visit = (value: TemplateValue | undefined): void => {

@@ -1,4 +1,4 @@
-/** Stacks of an environment that is not as the data say. Whoever wants them as they are reads `sharedStacks`. */
+/** Synthesizes a modified fixture environment. Use `sharedStacks` for the unmodified ones. */
 
 import { createTopology } from '../../../lib/stacks/topology.ts';
 import { type AssembledStack, readAssembly, stacksOf } from '../../../operator/assembly.ts';
@@ -6,7 +6,7 @@ import { readEnvironments } from '../../../regions/environments.ts';
 import { type Changes, changedEnvironments } from '../../regions/changed-environments.ts';
 import { emptyApp } from '../../support/construct-stack.ts';
 
-/** The stacks of an environment after changes to the data, which must break no rule, around the release of `sharedStacks`. */
+/** Applies configuration changes, which must be valid, and synthesizes with the same release hash as `sharedStacks`. */
 export function stacksAfter(changes: Changes, environment: string): readonly AssembledStack[] {
   const { environments, recorded, releases } = changedEnvironments(changes);
   const read = readEnvironments(environments, recorded, releases);
