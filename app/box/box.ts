@@ -1,4 +1,4 @@
-/** The whole service on one machine: its own processes, from one release, on loopback. */
+/** Starts and supervises the box: all services on one host, as child processes that communicate over loopback. */
 
 import { accessSync, constants, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -44,15 +44,15 @@ import { readStorageBefore, type StorageBefore } from './storage-before.ts';
 import { followRotations, startPurging } from './storage-nodes.ts';
 
 const ASK_EVERY_MS = 100;
-/** A box that is not ready by then logs an error and goes on waiting. By store, since a ring takes longer. */
+/** Startup time per store after which the box logs an error. The box keeps waiting afterwards. */
 const READY_MS_MAX = { sqlite: 60_000, cassandra: 180_000 } as const;
 const EXIT_FAULT = 1;
 
 /**
- * Runs the box until a signal.
- * @param release the folder of the release.
- * @param startedAt ms since the epoch, from which the time until it is ready is measured.
- * @param startedBy the command that was called: its options are used, and its name is in `--help`.
+ * Runs the box until it receives SIGTERM or SIGINT.
+ * @param release the release directory.
+ * @param startedAt the time from which startup is measured, in ms since the epoch.
+ * @param startedBy the command name to show in `--help`.
  */
 export async function runBox({
   release,
@@ -67,12 +67,12 @@ export async function runBox({
   startedAt: number;
   startedBy: string;
 }): Promise<void> {
-  // Files that the processes of the box create are readable by their owner alone.
+  // Make all files that the box and its child processes create private to their owner.
   process.umask(0o077);
   try {
     const config = readBox({ parameters, environment }, startedBy);
     const { BOX_SMTP_LOGIN_FILE: loginFile } = config;
-    // Without it, the role that needs it would end again and again.
+    // Fail early on a bad login file. Otherwise the dbwriter would crash in a loop.
     if (loginFile !== undefined) await readJsonSecret(`file:${loginFile}`, smtpLogin);
     checkTemporaryFolder();
     const data = await openDataFolder(config.BOX_DATA_FOLDER);
@@ -107,7 +107,7 @@ export async function runBox({
     const proxies = proxiesInFront(config);
     output.log.info(
       { host: listenHost, proxies },
-      "listens here; takes clients' addresses from behind this many proxies",
+      'listening; client IP addresses are read from behind this many trusted proxies',
     );
     for (const notice of data.notices) output.log.info(notice);
     for (const warning of dataWarnings) output.log.warn(warning);
@@ -145,19 +145,19 @@ export async function runBox({
   }
 }
 
-/** The webhead creates a socket there, and would be restarted for ever without it. */
+/** The webhead creates a socket in the temporary folder, and would crash in a loop if it is not writable. */
 function checkTemporaryFolder(): void {
   try {
     accessSync(tmpdir(), constants.W_OK | constants.X_OK);
   } catch (cause) {
     throw new DataFolderInvalid(
-      `the temporary folder ${tmpdir()} cannot be used: ${describeFileError(cause, tmpdir())}. TMPDIR can name another one`,
+      `the temporary folder ${tmpdir()} cannot be used: ${describeFileError(cause, tmpdir())}. Set TMPDIR to another folder`,
       { cause },
     );
   }
 }
 
-/** Whether a port was asked for, and is missing. */
+/** Whether a port was requested but is already in use. */
 function isTaken(wish: RequestedPort | undefined, found: number): boolean {
   return wish !== undefined && found === 0;
 }
@@ -167,9 +167,9 @@ type Ports = BoxPorts & RingPorts;
 function wishedPorts(config: BoxConfig, before: StorageBefore): Record<keyof Ports, RequestedPort | undefined> {
   const { BOX_PORT, BOX_MAIL_PORT, BOX_TOKEN_PORT } = config;
   const ofRing = { ringClients: 0, ringNodes: 0, ringManagement: 0, ringJmx: 0 };
-  // The same port at each start, if it is free: browsers remember the address.
+  // Prefer the same token server port on every start, because browsers remember the URL.
   const next = Math.max(BOX_PORT, BOX_MAIL_PORT) + 1;
-  // A proxy before all services is told the ports once.
+  // A reverse proxy in front of all services is configured with fixed ports.
   const isFixed = config.BOX_PRODUCTION && config.BOX_URL !== undefined;
   const tokenserver = BOX_TOKEN_PORT ?? (BOX_PORT === 0 ? 0 : isFixed ? next : { from: next });
   const own = { webhead: BOX_PORT, mailHttp: hasMailSink(config) ? BOX_MAIL_PORT : 0, tokenserver };
@@ -184,13 +184,13 @@ interface Start {
   readonly release: string;
   readonly certificate: BoxCertificate | undefined;
   readonly trustedFile: string | undefined;
-  /** The PEM of the CA of `certificate`. */
+  /** The CA certificate that signed `certificate`, as PEM. */
   readonly ca: string | undefined;
   readonly keyring: SealingKeyring;
   readonly isStoragePortTaken: boolean;
 }
 
-/** Starts every process; a ring serves before those that use it begin. From then on a signal stops them all. */
+/** Installs the shutdown handlers and starts all processes. Cassandra is ready before its clients start. */
 async function startAll(start: Start): Promise<BoxPlan> {
   const { config, data, ports, output, release, certificate, trustedFile } = start;
   const children: Child[] = [];
@@ -204,7 +204,7 @@ async function startAll(start: Start): Promise<BoxPlan> {
   const plan = planBox(config, { ports, data, release, ring, certificate, trustedFile });
   await followMove({ data, plan, log: output.log });
   const healthUrl = await startHealth(plan, start);
-  // A signal came during the move.
+  // A shutdown signal arrived during `followMove`.
   if (ending.hasBegun()) return new Promise(() => undefined);
   for (const { name, settings: own, nodeFlags } of plan.roles) {
     const settings = name === 'webhead' ? { ...own, BOX_HEALTH_URL: healthUrl } : own;
@@ -216,7 +216,7 @@ async function startAll(start: Start): Promise<BoxPlan> {
         log: output.log,
         isHopeless: isRefusedConfig,
         onHopeless: () => {
-          output.log.fatal({ process: name }, 'a process refused its settings');
+          output.log.fatal({ process: name }, 'a process rejected its configuration');
           void ending.end(EXIT_CONFIG);
         },
       }),
@@ -230,29 +230,29 @@ async function startAll(start: Start): Promise<BoxPlan> {
   return plan;
 }
 
-/** @returns the URL at which the webhead gets the result of the health checks */
+/** @returns the URL from which the webhead fetches the health check results */
 function startHealth(plan: BoxPlan, { config, data, keyring, ca, output, isStoragePortTaken }: Start): Promise<string> {
   const databases = [
     ...(config.BOX_STORE === 'cassandra' ? [] : [data.sqliteFile]),
     ...(plan.storageUrl === undefined ? [] : [data.recordsFile]),
   ];
-  // In development, users are sent to the program that has the port.
+  // In development, users are directed to the program that occupies the port.
   const lacksStorage = isStoragePortTaken && plan.storageNode === undefined;
   const checks = healthChecksOf({ plan, data, databases, keyring, ca, lacksStorage });
   return serveHealth(createHealth(checks, { log: output.log, now: Date.now }));
 }
 
-/** Never resolves once the box ends. */
+/** Starts and initializes Cassandra. The promise never resolves if the box is shutting down. */
 async function raiseRing(
   { config, data, ports, keyring, output: { log } }: Start,
   { children, ending }: { children: Child[]; ending: Ending },
 ): Promise<RingAccess> {
   const fail = (what: LogFields) => {
-    log.fatal({ ...what, logFolder: join(data.ringFolder, 'log') }, 'the ring cannot be started');
+    log.fatal({ ...what, logFolder: join(data.ringFolder, 'log') }, 'failed to start Cassandra');
     void ending.end(startFailureOf(what.err)?.exitCode ?? EXIT_FAULT);
   };
   try {
-    // Loaded only when the ring is the store.
+    // Imported lazily, because most boxes use SQLite.
     const { startRing } = await import('./ring/ring.ts');
     const ring = await startRing({
       folder: data.ringFolder,
@@ -262,14 +262,14 @@ async function raiseRing(
       log,
       output: (stream) =>
         createInterface({ input: stream }).on('line', (line) => log.info({ process: 'cassandra' }, line)),
-      onHopeless: () => fail({ reason: 'Cassandra ended before it served' }),
+      onHopeless: () => fail({ reason: 'Cassandra exited during startup' }),
     });
     children.push(ring.child);
     await ring.bringUp();
     await expectKeyring(data, keyring);
     if (!ending.hasBegun()) return ring.access;
   } catch (error) {
-    // Processes that are being stopped log errors of their own.
+    // Errors are expected during shutdown, and the stopping processes log their own.
     if (!ending.hasBegun()) fail({ err: error });
   }
   return new Promise(() => undefined);
@@ -277,7 +277,7 @@ async function raiseRing(
 
 interface Ending {
   hasBegun(): boolean;
-  /** Stops every process, the one that clients see first, once, and then this one; a second call ends the box at once. */
+  /** Stops the child processes in reverse start order, then exits. A second call exits immediately. */
   end(code: number): Promise<void>;
 }
 
@@ -297,14 +297,14 @@ function createEnding(children: readonly Child[], release: () => Promise<void>):
 }
 
 /**
- * Waits until every role serves, in order of dependency: a webhead asked too early would log errors about the others.
- * @param onServing called after each role, which has created its files by then
+ * Waits for each role in dependency order. A webhead that is polled too early would log errors about its dependencies.
+ * @param onServing called after each role is ready and has created its files
  */
 async function awaitRoles({ roles, publicUrl }: BoxPlan, start: Start, onServing: () => void): Promise<void> {
   const { data, ports, certificate, ca } = start;
   for (const role of roles) {
     while (!(await isServing(role, ca))) await wait(ASK_EVERY_MS);
-    // Only now: a later start takes each of these files as proof that the database existed.
+    // Write these marker files only now, because later starts treat them as evidence that the database existed.
     if (role.name === 'dbwriter') {
       const certificateFile = certificate?.certificateFile;
       await writeOperatorsFile(data, { accountsUrl: publicUrl, certificateFile, dbwriterPort: ports.dbwriter });
@@ -314,7 +314,7 @@ async function awaitRoles({ roles, publicUrl }: BoxPlan, start: Start, onServing
   }
 }
 
-/** The webhead is asked about itself alone: the box is ready even if the proxy in front of it is not. */
+/** Checks a role's heartbeat. The webhead checks only itself, so the box can be ready before its reverse proxy is. */
 function isServing({ name, heartbeatUrl }: Role, ca: string | undefined): Promise<boolean> {
   return request(name === 'webhead' ? `${heartbeatUrl}?self` : heartbeatUrl, ca).then(
     ({ statusCode }) => statusCode === 200,

@@ -1,4 +1,4 @@
-/** HTTPS of the box: its own certificate, and the authority that signed it, which people import into their browsers. */
+/** Creates the box's HTTPS certificate and the local CA certificate that users import into their browsers. */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -11,20 +11,21 @@ import { makePrivate } from './data-folder.ts';
 
 const RENEW_BEFORE_MS = 30 * 86_400_000;
 
-/** PEM files. */
+/** Paths of PEM files. */
 export interface BoxCertificate {
   readonly authorityFile: string;
-  /** The box's own certificate, and after it the authority's. */
+  /** The certificate chain: the server certificate, then the CA certificate. */
   readonly certificateFile: string;
   readonly keyFile: string;
 }
 
 /**
- * Opens the certificate in the folder, or makes one: at the first start, for another address, and 30 days before it expires, after two years. The
- * authority's key is deleted once it has signed: a thief of the folder cannot sign any other certificate with it.
- * @param listenHost where the box listens.
+ * Loads the certificate from the folder. Creates one on the first start, when the address changes, and 30 days before
+ * its two-year validity ends. The CA key is discarded after signing, so an attacker who copies the folder cannot issue
+ * other certificates.
+ * @param listenHost the address on which the box listens.
  * @param now ms since the epoch.
- * @returns the files, and whether they replace earlier ones that were missing, damaged or outdated.
+ * @returns the file paths, and whether an incomplete, corrupt or outdated set was replaced.
  */
 export async function openCertificate(
   folder: string,
@@ -56,7 +57,7 @@ function readIfPresent(path: string): Promise<string | undefined> {
   });
 }
 
-/** Whether the three files are complete, belong together, and fit the host and the time. */
+/** Whether the three files are complete, match each other, and are valid for the host and time. */
 function isUsable(
   [caPem = '', certificatePem = '', keyPem = '']: readonly (string | undefined)[],
   purpose: { readonly host: string; readonly now: number },
@@ -72,9 +73,9 @@ function isUsable(
 }
 
 /**
- * The authorities that the box's own processes trust, beside public ones, when they call it as clients do.
- * @param extraFile further authorities to trust, from the environment of the box, in PEM; Node itself reports one that cannot be read
- * @returns the path of a file with all of them
+ * Builds the bundle of additional CAs that the services trust when they call the box's public URL.
+ * @param extraFile the PEM file in NODE_EXTRA_CA_CERTS. Node itself warns if it is unreadable.
+ * @returns the path of the bundle
  */
 export async function trustedAuthorities(
   { authorityFile }: Pick<BoxCertificate, 'authorityFile'>,

@@ -1,4 +1,4 @@
-/** Settings of the box: from its command line, or, where a machine starts it, from variables. */
+/** Configuration schema of the box. Each setting is available as a command-line option and an environment variable. */
 
 import { resolve } from 'node:path';
 import * as z from 'zod';
@@ -31,15 +31,15 @@ const smtpServer = text(
   (value) => readSmtpServer(value) !== undefined,
 ).transform((value) => readSmtpServer(value) as SmtpServer);
 
-/** A setting, and the option of `npm start` that stands for it. */
+/** A setting and its `npm start` option. */
 export interface BoxOption<Setting extends z.ZodType = z.ZodType> {
-  /** As `--help` lists it. */
+  /** The option's syntax, as shown by `--help`. */
   readonly flags: string;
   readonly help: string;
   readonly setting: Setting;
-  /** Default of the command line alone: where the settings come from variables, each of these must be set. */
+  /** Applies only to the command line. The setting is required when the box is configured by environment variables. */
   readonly defaultValue?: string | false;
-  /** Converts what was typed into the setting's text. */
+  /** Converts the option's argument to the value of the environment variable. */
   readonly parse?: (typed: string) => string;
 }
 
@@ -54,7 +54,7 @@ function option<Setting extends z.ZodType>(
 
 const withoutSlash = (url: string) => url.replace(/\/+$/, '');
 
-/** Every setting of the box: its variable, its option, and what it may be. */
+/** The option, help text and schema of each setting, by environment variable. */
 export const BOX_OPTIONS = {
   BOX_PORT: option('--port <number>', 'port of the accounts service; 0 picks a free one', port, {
     defaultValue: '9000',
@@ -70,9 +70,7 @@ export const BOX_OPTIONS = {
   BOX_LISTEN_HOST: option(
     '--listen <address>',
     "address to listen on; 0.0.0.0 or :: for all. The mail sink's inbox listens there too (default: 127.0.0.1)",
-    hostname
-      .refine((host) => !host.includes('%'), { error: 'an address without % and an interface behind it' })
-      .optional(),
+    hostname.refine((host) => !host.includes('%'), { error: 'an address without a zone id (%interface)' }).optional(),
   ),
   BOX_PROXIES: option(
     '--proxies <number>',
@@ -85,61 +83,61 @@ export const BOX_OPTIONS = {
   }),
   BOX_STORE: option(
     '--store <kind>',
-    'the database: sqlite, or cassandra, a ring of one node to try it out (default: sqlite)',
+    'database: sqlite, or cassandra for a single-node evaluation cluster (default: sqlite)',
     oneOf('sqlite', 'cassandra').optional(),
   ),
   BOX_CASSANDRA_JARS: option(
     '--cassandra-jars <folder>',
-    'folder with the jars of Cassandra (default: npm start fetches them)',
+    'folder with the Cassandra jars (default: npm start downloads them)',
     absolutePath.optional(),
     { parse: resolve },
   ),
   BOX_URL: option(
     '--url <url>',
-    'the one URL of all services for clients, behind a proxy: in place of --public-url and --token-url',
+    'single public URL of all services behind a reverse proxy; replaces --public-url and --token-url',
     httpUrl.optional(),
     { parse: withoutSlash },
   ),
   BOX_PUBLIC_URL: option(
     '--public-url <url>',
-    'URL of the service for clients, if not 127.0.0.1 and the port; signatures contain its host and port',
+    'public URL of the accounts service, if not 127.0.0.1 and its port; signatures include its host and port',
     httpUrl.optional(),
     { parse: withoutSlash },
   ),
   BOX_TOKEN_URL: option(
     '--token-url <url>',
-    'URL of the token server for clients, if not 127.0.0.1 and its port',
+    'public URL of the token server, if not 127.0.0.1 and its port',
     httpUrl.optional(),
     { parse: withoutSlash },
   ),
-  BOX_HTTPS: option('--https', 'serve HTTPS, with a certificate that the first start makes', flag.optional(), {
+  BOX_HTTPS: option('--https', 'serve HTTPS with a certificate that is generated on the first start', flag.optional(), {
     defaultValue: false,
   }),
   BOX_STORAGE_NODE: option(
     '--storage-node <url>',
-    "the storage node that users are given tokens for, in place of the box's own storage service",
+    'external storage node to use instead of the built-in storage service',
     httpUrl.optional(),
     { parse: withoutSlash },
   ),
   BOX_STORAGE_PORT: option(
     '--storage-port <number>',
-    "port of the box's own storage service (default: 8000, and no storage service where another program has it)",
+    'port of the built-in storage service (default: 8000; the service is disabled if that port is in use)',
     port.optional(),
   ),
   BOX_STORAGE_URL: option(
     '--storage-url <url>',
-    'URL of the storage service for clients, if not 127.0.0.1 and its port (default in production: that of the token server)',
+    'public URL of the storage service, if not 127.0.0.1 and its port (default in production: the token server URL)',
     httpUrl.optional(),
     { parse: withoutSlash },
   ),
   BOX_STORAGE_QUOTA_MIB: option(
     '--storage-quota <MiB>',
-    'how much each person may store in the storage service (default: 1000 in production, else any amount)',
+    'storage quota per user (default: 1000 in production, else unlimited)',
     integerFrom(1, 1_000_000).optional(),
   ),
   BOX_OAUTH_CLIENTS: option(
     '--oauth-clients <json>',
-    'OAuth clients beside Firefox: a list of objects with id, name, redirectUri, scope and, for browsers, isBrowser: true',
+    'OAuth clients in addition to Firefox: a list of objects with id, name, redirectUri, scope and, for browsers, isBrowser: true',
     typedJson.pipe(addedClients).optional(),
   ),
   BOX_LOADTEST: option(
@@ -150,37 +148,37 @@ export const BOX_OPTIONS = {
   ),
   BOX_PRODUCTION: option(
     '--production',
-    'turn off what is for development only; needs an https --public-url, and --smtp or --ses',
+    'disable development features; requires an https --public-url, and --smtp or --ses',
     flag,
     { defaultValue: false },
   ),
   BOX_SMTP: option(
     '--smtp <server>',
-    'send real mail through this server instead of the sink: HOST, HOST:PORT or smtps://HOST',
+    'send email through this server instead of the mail sink: HOST, HOST:PORT or smtps://HOST',
     smtpServer.optional(),
   ),
   BOX_SMTP_LOGIN_FILE: option(
     '--smtp-login <file>',
-    'its username and password, as JSON in a file that nobody else can read',
+    'JSON file with the SMTP username and password, readable only by its owner',
     absolutePath.optional(),
     { parse: resolve },
   ),
   BOX_SES_REGION: option(
     '--ses <region>',
-    "send real mail by Amazon SES, as the machine's role or ~/.aws allows",
+    'send email through Amazon SES, using the instance role or the credentials in ~/.aws',
     regionName.optional(),
   ),
   BOX_SES_CONFIGURATION_SET: option(
     '--ses-configuration-set <name>',
-    "the SES configuration set (default: that of the sender's identity)",
+    "SES configuration set (default: the sender identity's default set)",
     sesConfigurationSet.optional(),
   ),
   BOX_BOUNCE_QUEUE_URL: option(
     '--bounce-queue <url>',
-    'the SQS queue into which SES reports bounces and complaints',
+    'SQS queue that receives SES bounces and complaints',
     httpUrl.optional(),
   ),
-  BOX_MAIL_SENDER: option('--sender <address>', 'the address that mails come from', mailAddress, {
+  BOX_MAIL_SENDER: option('--sender <address>', 'From address of outgoing email', mailAddress, {
     defaultValue: 'no-reply@localhost.localdomain',
   }),
   BOX_RATE_LIMIT_EXEMPT: option(
@@ -195,14 +193,14 @@ export const BOX_OPTIONS = {
   ),
   BOX_PROCESSES: option(
     '--processes <number>',
-    'webhead processes (default: one for each core)',
+    'number of webhead processes (default: one per core)',
     integerFrom(1, 256).optional(),
   ),
 } as const;
 
 type Settings = { [Name in keyof typeof BOX_OPTIONS]: (typeof BOX_OPTIONS)[Name]['setting'] };
 
-/** The topology renders the same schema, so a template cannot forget or invent a setting. */
+/** The CDK app uses the same schema, so a template cannot omit a setting or set an unknown one. */
 export const BOX_SETTINGS = z
   .strictObject(
     Object.fromEntries(Object.entries(BOX_OPTIONS).map(([name, { setting }]) => [name, setting])) as Settings,
@@ -216,10 +214,10 @@ export const BOX_SETTINGS = z
     checkHttps(value, need);
     if (value.BOX_PRODUCTION) checkProduction(value, need);
     else if (value.BOX_LOADTEST === true && !isLoopback(value.BOX_LISTEN_HOST ?? '127.0.0.1'))
-      need('BOX_LOADTEST', 'false where others than this machine reach BOX_LISTEN_HOST');
+      need('BOX_LOADTEST', 'false unless BOX_LISTEN_HOST is a loopback address');
   });
 
-/** As {@link needOf}, once for BOX_URL where that stands for settings that were not given. */
+/** Like {@link needOf}, but reports an error in settings that were derived from BOX_URL once, under that name. */
 function needOfGiven(payload: z.core.ParsePayload<BoxConfig>, value: BoxConfig): Need {
   const need = needOf(payload);
   const named = new Set<string>();
@@ -234,18 +232,19 @@ function needOfGiven(payload: z.core.ParsePayload<BoxConfig>, value: BoxConfig):
 
 function checkMail(value: BoxConfig, need: Need): void {
   const { BOX_SMTP: smtp, BOX_SES_REGION: ses } = value;
-  if (smtp !== undefined && ses !== undefined) need('BOX_SMTP', 'none beside BOX_SES_REGION: mail goes one way');
+  if (smtp !== undefined && ses !== undefined)
+    need('BOX_SMTP', 'unset when BOX_SES_REGION is set: choose one email transport');
   if (value.BOX_BOUNCE_QUEUE_URL !== undefined && ses === undefined)
-    need('BOX_BOUNCE_QUEUE_URL', 'none without BOX_SES_REGION');
+    need('BOX_BOUNCE_QUEUE_URL', 'only with BOX_SES_REGION');
   if (value.BOX_SES_CONFIGURATION_SET !== undefined && ses === undefined)
-    need('BOX_SES_CONFIGURATION_SET', 'none without BOX_SES_REGION');
-  if (value.BOX_SMTP_LOGIN_FILE !== undefined && smtp === undefined)
-    need('BOX_SMTP_LOGIN_FILE', 'none without BOX_SMTP');
+    need('BOX_SES_CONFIGURATION_SET', 'only with BOX_SES_REGION');
+  if (value.BOX_SMTP_LOGIN_FILE !== undefined && smtp === undefined) need('BOX_SMTP_LOGIN_FILE', 'only with BOX_SMTP');
 }
 
 function checkStorage(value: BoxConfig, need: Need): void {
   for (const name of ['BOX_STORAGE_PORT', 'BOX_STORAGE_URL', 'BOX_STORAGE_QUOTA_MIB'] as const)
-    if (value.BOX_STORAGE_NODE !== undefined && value[name] !== undefined) need(name, 'none beside BOX_STORAGE_NODE');
+    if (value.BOX_STORAGE_NODE !== undefined && value[name] !== undefined)
+      need(name, 'unset when BOX_STORAGE_NODE is set');
   for (const name of ['BOX_URL', 'BOX_STORAGE_NODE', 'BOX_STORAGE_URL'] as const)
     if (value[name] !== undefined && !isNodeAddress(value[name])) need(name, 'a URL of 64 characters at most');
 }
@@ -258,37 +257,38 @@ function checkProduction(value: BoxConfig, need: Need): void {
   for (const name of ['BOX_TOKEN_URL', 'BOX_STORAGE_URL'] as const)
     if (value[name]?.startsWith('http:') === true) need(name, 'an https URL in production');
   if (smtp === undefined && ses === undefined)
-    need('BOX_SMTP', 'is missing, and so is BOX_SES_REGION; production sends real mail by one of the two');
-  if (value.BOX_MAIL_SENDER.endsWith('.localdomain')) need('BOX_MAIL_SENDER', 'an address of yours in production');
+    need('BOX_SMTP', 'is missing, and so is BOX_SES_REGION; production needs one of them to send email');
+  if (value.BOX_MAIL_SENDER.endsWith('.localdomain'))
+    need('BOX_MAIL_SENDER', 'an address in your own domain in production');
 }
 
-/** With another public URL, a proxy in front of the box speaks TLS. */
+/** A custom public URL implies a reverse proxy that terminates TLS, so it conflicts with BOX_HTTPS. */
 function checkHttps(value: BoxConfig, need: Need): void {
   if (value.BOX_HTTPS !== true) return;
   for (const name of ['BOX_PUBLIC_URL', 'BOX_TOKEN_URL'] as const)
-    if (value[name] !== undefined) need(name, 'none beside BOX_HTTPS');
+    if (value[name] !== undefined) need(name, 'unset when BOX_HTTPS is set');
 }
 
-/** Characters that separate lists, or have a meaning in file URLs as Java reads them, are not allowed in folder names. */
+/** Characters that Java treats as list separators or as file URL syntax. */
 const UNFIT_FOR_JAVA = /[:*?#%]/;
 
 function checkStore(value: BoxConfig, need: Need): void {
   const { BOX_STORE: store, BOX_CASSANDRA_JARS: jars } = value;
   if (store !== 'cassandra') {
-    if (jars !== undefined) need('BOX_CASSANDRA_JARS', 'none without the store cassandra');
+    if (jars !== undefined) need('BOX_CASSANDRA_JARS', 'only with the cassandra store');
     return;
   }
-  if (value.BOX_PRODUCTION) need('BOX_STORE', 'sqlite in production: a ring of one node is only to try it out');
-  if (jars === undefined) need('BOX_CASSANDRA_JARS', 'is missing; the store cassandra needs it, and npm start sets it');
+  if (value.BOX_PRODUCTION) need('BOX_STORE', 'sqlite in production: single-node Cassandra is for evaluation only');
+  if (jars === undefined) need('BOX_CASSANDRA_JARS', 'is missing; the cassandra store needs it, and npm start sets it');
   for (const name of ['BOX_DATA_FOLDER', 'BOX_CASSANDRA_JARS'] as const) {
     if (UNFIT_FOR_JAVA.test(value[name] ?? ''))
-      need(name, 'a path without : * ? # and % with the store cassandra, whose Java cannot read it');
+      need(name, 'a path without : * ? # and % with the cassandra store, because Java cannot open such paths');
   }
 }
 
 export type BoxConfig = Readonly<z.infer<typeof BOX_SETTINGS>>;
 
-/** The settings, with the one URL in the place of each that is missing. */
+/** Defaults BOX_PUBLIC_URL and BOX_TOKEN_URL to BOX_URL. */
 function withUrls<Config extends z.infer<typeof BOX_SETTINGS>>(config: Config): Config {
   const { BOX_URL: url } = config;
   if (url === undefined) return config;
@@ -296,8 +296,8 @@ function withUrls<Config extends z.infer<typeof BOX_SETTINGS>>(config: Config): 
 }
 
 /**
- * Reads the box's settings from variables that begin with BOX_.
- * @throws one ConfigError that names every fault: variable, what it got, what is allowed.
+ * Reads the box's configuration from the BOX_* environment variables.
+ * @throws ConfigError that lists every invalid variable with its received and allowed values.
  */
 export function readBoxConfig(environment: Environment): BoxConfig {
   return withUrls(readConfig('BOX_', BOX_SETTINGS, environment));

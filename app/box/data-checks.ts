@@ -1,4 +1,4 @@
-/** Checks before any service runs that the databases are still there, and that the keyring opens them. */
+/** Startup checks that the databases still exist and that the keyring decrypts the accounts. */
 
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, existsSync, statSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { isDamageError } from '../storage/sql/dialect/sqlite.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused } from './data-folder.ts';
 import { RESTORE_FIX } from './folder-secrets.ts';
 
-/** Accounts that are tried if the keyring opens one of them; otherwise all are tried. */
+/** Sample size for the keyring check. If no sampled account decrypts, all accounts are tried. */
 const SAMPLE_ACCOUNTS = 1000;
 /** A process of a box that was killed may still hold a lock. */
 const BUSY_MS_MAX = 5000;
@@ -23,7 +23,7 @@ const CHECK_CONTEXT = 'box:keyring-check';
 interface CheckOptions {
   readonly store: 'sqlite' | 'cassandra';
   readonly keyring: SealingKeyring;
-  /** False if the operator has named a storage server to use instead of the box's own. */
+  /** False if an external storage server replaces the built-in service. */
   readonly needsRecords: boolean;
 }
 
@@ -48,7 +48,7 @@ export async function checkData(data: DataFolder, options: CheckOptions): Promis
   );
 }
 
-/** Notes that the folder has Sync data, so that a later start notices if it is gone. */
+/** Writes a marker file, so that a later start detects a missing records database. */
 export function expectRecords(recordsFile: string): void {
   if (hasContent(recordsFile) && !existsSync(markerOf(recordsFile))) writeFileSync(markerOf(recordsFile), '');
 }
@@ -98,7 +98,9 @@ function checkKeyring({ sqliteFile, secrets }: DataFolder, keyring: SealingKeyri
   ];
 }
 
-/** Cassandra cannot be read before it runs, so a value that is encrypted with the keyring is kept beside its data. */
+/**
+ * Cassandra cannot be queried before it starts, so the check uses an encrypted canary value stored next to its data.
+ */
 async function checkCassandra(data: DataFolder, keyring: SealingKeyring): Promise<readonly string[]> {
   const { ringFolder, secrets, sqliteFile } = data;
   const checkFile = join(ringFolder, 'keyring-check');
@@ -127,7 +129,7 @@ function checkCassandraSecrets({ ringFolder, secretsFolder }: DataFolder): reado
   return existsSync(nodesCa) ? [] : [`${nodesCa} was missing, and a new one is created`];
 }
 
-/** Notes which keyring the accounts in Cassandra are encrypted with. To be called once Cassandra serves. */
+/** Records which keyring encrypts the accounts in Cassandra. Call this once Cassandra is ready. */
 export async function expectKeyring({ ringFolder }: DataFolder, keyring: SealingKeyring): Promise<void> {
   const sealed = sealWithKeyring(Buffer.alloc(0), { keyring, context: CHECK_CONTEXT, random: randomBytes });
   await writeSecretFile(join(ringFolder, 'keyring-check'), sealed, { replace: true });

@@ -1,4 +1,4 @@
-/** The folder for everything that must outlive the box's process: the store, and the secrets that its first start makes. */
+/** Opens and locks the box's data folder, which holds the databases and the secrets generated on the first start. */
 
 import { statSync } from 'node:fs';
 import { access, chmod, constants, mkdir, rm, stat } from 'node:fs/promises';
@@ -12,24 +12,24 @@ import { readJsonSecret } from '../platform/secrets.ts';
 import { LockHeld, lockForWriting } from '../storage/sql/dialect/sqlite.ts';
 import { isPresent, openFolderSecrets, type SecretReferences } from './folder-secrets.ts';
 
-/** Any of these shows that a start is not the first one. */
+/** Data at any of these paths means that the box has run before. */
 const DATA_PATHS = ['accounts.sqlite', 'accounts.sqlite-wal', 'ring/data', 'records.sqlite'];
 
 export interface DataFolder {
   readonly sqliteFile: string;
-  /** The records of Firefox Sync. */
+  /** The database of Firefox Sync records. */
   readonly recordsFile: string;
   readonly secretsFolder: string;
-  /** Lets operators' commands find the box. */
+  /** The file from which operator commands learn how to connect to the box. */
   readonly operatorsFile: string;
-  /** Access to the box's own ring; undefined where it has none. */
+  /** The folder of the local Cassandra node. Unused with SQLite. */
   readonly ringFolder: string;
   readonly secrets: SecretReferences;
-  /** Releases the folder for another box. */
+  /** Releases the lock on the folder. */
   release(): void;
 }
 
-/** The folder cannot be used, or another box uses it. */
+/** The folder is unusable or locked by another box. */
 export class DataFolderRefused extends Error {
   override readonly name = 'DataFolderRefused';
 }
@@ -38,7 +38,7 @@ export class DataFolderRefused extends Error {
 export class DataFolderInvalid extends DataFolderRefused {}
 
 export interface OpenedDataFolder extends DataFolder {
-  /** What the operator should know about the secrets, for the log. */
+  /** Startup messages to log for the operator. */
   readonly notices: readonly string[];
 }
 
@@ -51,7 +51,7 @@ export async function openDataFolder(folder: string): Promise<OpenedDataFolder> 
   await makePrivate(folder);
   const release = await lockFolder(folder);
   try {
-    // The machine may have failed during one.
+    // Finish a restore that was interrupted by a crash.
     await completeRestore(folder);
     await makePrivate(secretsFolder);
     const dataPath = DATA_PATHS.map((name) => join(folder, name)).find(holdsData);
@@ -84,9 +84,9 @@ function holdsData(path: string): boolean {
 }
 
 /**
- * Creates a folder if it is missing, and closes it to other users. A volume of another owner, or a read-only one, keeps its mode: the files
- * that the box creates are private themselves.
- * @throws errors of the file system
+ * Creates the folder if necessary and sets mode 0700. A volume that is read-only or has another owner keeps its mode.
+ * This is safe because the box creates each file as private.
+ * @throws file system errors
  */
 export async function makePrivate(folder: string): Promise<void> {
   const isNew = (await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined;
@@ -110,7 +110,7 @@ async function lockFolder(folder: string): Promise<() => void> {
     return lockForWriting(join(folder, 'box'));
   } catch (cause) {
     if (cause instanceof LockHeld)
-      throw new DataFolderRefused(`another box runs on the data folder ${folder}`, { cause });
+      throw new DataFolderRefused(`another box is running on the data folder ${folder}`, { cause });
     const reason = ((cause as Error).cause as Error | undefined)?.message;
     throw new DataFolderRefused(
       `${lockFile} cannot be locked (${reason}); check that its disk is not full and supports file locks, or delete the file if it is damaged`,
@@ -126,7 +126,7 @@ async function exists(path: string): Promise<boolean> {
   );
 }
 
-/** Writes down how operators' commands on this machine reach the running box. */
+/** Writes the connection details that local operator commands use to reach the running box. */
 export async function writeOperatorsFile(
   { operatorsFile, secrets }: DataFolder,
   {
@@ -146,9 +146,9 @@ export async function writeOperatorsFile(
 }
 
 /**
- * Gives the storage node of a box the secret that it shares with the token server.
- * @param isOwn whether the node is the box's own storage service. After a restore that one gets a new secret, at each address that it has had: the
- * old ones may have been revoked.
+ * Ensures that the box's storage node has a shared secret with the token server.
+ * @param isOwn whether the node is the built-in storage service. After a restore, that service gets a new secret for
+ * each of its past addresses, because the restored secrets may have been revoked.
  */
 export async function secureStorageNode(
   { secrets, secretsFolder }: DataFolder,

@@ -1,4 +1,4 @@
-/** The secrets in a data folder: which ones the box creates again when they are missing, and which ones the data depends on. */
+/** Validates the secrets in a data folder, and regenerates missing ones unless stored data depends on them. */
 
 import { lstatSync } from 'node:fs';
 import { chmod, stat } from 'node:fs/promises';
@@ -17,7 +17,7 @@ interface FolderSecret {
   readonly create: () => unknown;
   /** Validates the secret. @throws SecretUnavailable */
   readonly read: (reference: string) => Promise<unknown>;
-  /** What depends on the secret. Unset: nothing that is stored, so a new one can replace it. */
+  /** Why stored data needs this secret. If unset, the secret can be regenerated. */
   readonly neededFor?: string;
 }
 
@@ -111,7 +111,7 @@ export async function readOrCreateSecret(path: string, create: () => unknown): P
   return `file:${path}`;
 }
 
-/** A link without a target is present: it is a mount that failed. @throws if the folder cannot be read */
+/** A dangling symlink counts as present, because it indicates a failed mount. @throws if the folder cannot be read */
 export function isPresent(path: string): boolean {
   return lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 }

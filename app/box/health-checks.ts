@@ -1,4 +1,4 @@
-/** What must work on a box so that users can sign in and sync. */
+/** The box's health checks, which cover everything that users need to sign in and sync. */
 
 import { access, constants, rm, statfs, writeFile } from 'node:fs/promises';
 import { type ClientRequest, get, type IncomingMessage } from 'node:http';
@@ -13,12 +13,12 @@ import type { HealthChecks } from './health.ts';
 import type { BoxPlan, Role } from './roles.ts';
 
 const MIB = 2 ** 20;
-/** Room for a few of the largest uploads. Small writes still succeed on a disk that is full for those. */
+/** Enough free space for a few maximum-size uploads. Small writes can still succeed when those fail. */
 const FREE_BYTES_MIN = 16 * MIB;
 const PROBE_BYTES = 4096;
-/** Less than the limit for a whole check, so that the log has the real reason. */
+/** Shorter than the overall check timeout, so that the log shows the real cause. */
 const REQUEST_MS_MAX = 2500;
-/** The webhead answers for itself, and users do not depend on the mail sink. */
+/** The webhead reports its own health, and users do not depend on the mail sink. */
 const CHECK_OF_ROLE: Partial<Record<Role['name'], string>> = {
   keysigner: 'keysigner',
   dbwriter: 'dbwriter',
@@ -31,7 +31,7 @@ interface HealthCheckOptions {
   readonly data: Pick<DataFolder, 'sqliteFile' | 'secrets'>;
   /** The database files that the services have open. */
   readonly databases: readonly string[];
-  /** The keyring as it was at the start, when it opened the accounts. */
+  /** The keyring that decrypted the accounts at startup. */
   readonly keyring: SealingKeyring;
   /** The PEM of the box's own CA, with `--https`. */
   readonly ca: string | undefined;

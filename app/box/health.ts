@@ -14,7 +14,7 @@ const CHECK_MS_MAX = 3000;
 /** A check that keeps failing for the same reason is logged again after this time. */
 const LOG_EVERY_MS = 60_000;
 
-/** Checks by their public names. Each throws an error that says what is wrong; only the log gets that. */
+/** Checks by public name. A failing check throws an error, whose message is only logged. */
 export type HealthChecks = ReadonlyMap<string, () => Promise<void>>;
 
 /** @returns a function that resolves to the names of the failing checks */

@@ -1,25 +1,27 @@
-/** Lines that a box keeps on its own machine: those of the last days, up to a size. */
+/** Writes the box's local log files and deletes old ones by age and total size. */
 
 import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createSegmentWriter } from '../platform/log-segments.ts';
 
 const BYTES_MAX = 256 * 2 ** 20;
-/** Old lines are deleted file by file. */
+/** The log is split into this many files, so that old lines can be deleted one file at a time. */
 const FILES = 16;
 const AGE_MS_MAX = 14 * 86_400_000;
 const CLEAN_EVERY_MS = 3_600_000;
 
 interface KeepOptions {
   readonly folder: string;
-  /** Told how many lines were lost, once lines can be written again. */
+  /** Called with the number of dropped lines once writing succeeds again. */
   readonly tellLost: (lines: number) => void;
-  /** Of all files together. @default 256 MiB */
+  /** Maximum total size of the files. @default 256 MiB */
   readonly bytesMax?: number;
   readonly now?: () => number;
 }
 
-/** @returns a function that appends a line, with its end. It never throws: the box goes on without a log. */
+/**
+ * @returns a function that appends a newline-terminated line. It never throws, so a log failure cannot stop the box.
+ */
 export function keepLines({
   folder,
   tellLost,
@@ -45,7 +47,7 @@ function makeRoom(folder: string, { bytesMax, oldest }: { readonly bytesMax: num
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     let bytes = 0;
-    // Their names begin with the time: the newest first.
+    // File names start with a timestamp, so this visits the newest first.
     for (const name of readdirSync(folder).sort().reverse()) {
       const path = join(folder, name);
       const { size, mtimeMs } = statSync(path);
@@ -53,6 +55,6 @@ function makeRoom(folder: string, { bytesMax, oldest }: { readonly bytesMax: num
       if (bytes > bytesMax || mtimeMs < oldest) rmSync(path, { force: true });
     }
   } catch {
-    // The next time will do; lines that cannot be written are counted.
+    // The next cleanup retries. Meanwhile the writer counts any dropped lines.
   }
 }

@@ -1,4 +1,4 @@
-/** How the box's mails go out: to people, or into the sink of a laptop. */
+/** Builds the box's email settings for SES, an SMTP server or the development mail sink. */
 
 import { isLoopback } from '../platform/addresses.ts';
 import type { BoxConfig } from './config.ts';
@@ -6,7 +6,7 @@ import { LOOPBACK } from './listening.ts';
 import { optional } from './optional.ts';
 import type { BoxPorts } from './roles.ts';
 
-/** Whether mail ends in the box's own sink and not with people. */
+/** Whether email goes to the local mail sink instead of real recipients. */
 export function hasMailSink({ BOX_SMTP: smtp, BOX_SES_REGION: ses }: BoxConfig): boolean {
   return smtp === undefined && ses === undefined;
 }
@@ -38,7 +38,7 @@ export function mailTransportSettings(
     DBWRITER_MAIL_TRANSPORT: 'smtp',
     DBWRITER_SMTP_HOST: smtp?.host ?? LOOPBACK,
     DBWRITER_SMTP_PORT: smtp?.port ?? ports.mailSmtp,
-    // Nobody can listen on the way to a mail server on this machine.
+    // TLS is not required on loopback, where traffic cannot be intercepted.
     DBWRITER_SMTP_TLS:
       smtp?.tlsFirst === true ||
       ((config.BOX_PRODUCTION || login !== undefined) && !isLoopback(smtp?.host ?? LOOPBACK)),

@@ -1,8 +1,8 @@
-/** The process of the box. */
+/** Entry point of the box. */
 
 import { runBox } from './box.ts';
 
-// `npm start` passes the time when it began, and another command its name; run by itself, the box counts from its own start.
+// The launcher may pass its start time and command name. The defaults apply when the box is run directly.
 const { BOX_STARTED_AT = String(Date.now()), BOX_STARTED_BY = 'npm start --', ...environment } = process.env;
 
 await runBox({

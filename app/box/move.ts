@@ -1,6 +1,7 @@
 /**
- * Follows the box to another URL before any service runs: users, the storage node, its settings and its secrets get the new names. Each step is
- * idempotent and the former addresses are forgotten last, so the next start completes a move that was interrupted, under whichever name.
+ * Migrates users, the storage node, its settings and its secrets when the box's URL changes. It runs before any service
+ * starts. Each step is idempotent and the former addresses are deleted last, so the next start completes an interrupted
+ * move, even under yet another URL.
  */
 
 import { DatabaseSync } from 'node:sqlite';
@@ -21,7 +22,7 @@ import { hasUsersToMove, readActivity, readOwnAddresses } from './storage-before
 
 /** The only other issuer that a box trusts, with `--loadtest`. */
 const FOREIGN_HOSTS = ['loadtest.local'];
-/** The capacity that a node gets in development, which is no operator's choice. */
+/** The default node capacity in development. It does not count as an operator's setting. */
 const DEVELOPMENT_CAPACITY = 1_000_000;
 /** Opening the store may include a migration, or wait for the dbwriter of a box that was killed. */
 const OPEN_ATTEMPTS_MAX = 60;
@@ -51,7 +52,7 @@ export async function followMove(options: MoveOptions): Promise<void> {
     store = await openStoreOf(dbwriter, { host, log });
     const capacity = dbwriter['DBWRITER_STORAGE_NODE_CAPACITY'];
     if (hasNodeMoved) await moveOwnNode(store, { ...options, node, capacity: capacity ? Number(capacity) : undefined });
-    // A start without the storage service leaves its node where it was.
+    // If the storage service is disabled, its node keeps its address.
     const own = readOwnAddresses(data.recordsFile);
     const activityOf = (user: { uid: number; node: string }) =>
       own.includes(user.node) ? readActivity(data.recordsFile, user.uid) : undefined;

@@ -1,4 +1,4 @@
-/** Settings that are left out where there is nothing to say. */
+/** Helper for spreading a setting into an object only if its value is defined. */
 
 export function optional<Name extends string, Value extends string | number>(
   name: Name,

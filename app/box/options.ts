@@ -1,4 +1,4 @@
-/** The command line of the box: each option stands for a setting, and is validated by that setting's schema. */
+/** Parses the box's command line. Each option maps to a setting and is validated by that setting's schema. */
 
 import { Command, Option } from 'commander';
 import { ConfigError, type Environment } from '../platform/config.ts';
@@ -15,22 +15,22 @@ const OPTIONS = Object.entries<BoxOption>(BOX_OPTIONS).map(
 /** `EX_USAGE`: the command line is wrong. */
 export const EXIT_USAGE = 64;
 
-/** The options are wrong. The message has one line a fault, by option. */
+/** The options are invalid. The message has one line per error. */
 export class OptionsRefused extends Error {
   override readonly name = 'OptionsRefused';
 }
 
-/** How the box was configured: by options or by variables. */
+/** The command-line arguments and environment with which the box was started. */
 export interface StartRequest {
   readonly parameters: readonly string[];
   readonly environment: Environment;
 }
 
 /**
- * Reads the settings of the box: from its command line, or, where that is empty and there are variables that begin with BOX_, from
- * those. Ends the process with a message on an unknown option, or on `--help`.
- * @param command the name of the command in `--help`.
- * @throws OptionsRefused, or ConfigError from variables, that names every fault
+ * Reads the configuration from the command line, or from BOX_* variables if some are set and there are no arguments.
+ * Prints a message and exits on `--help` or an unknown option.
+ * @param command the command name to show in `--help`.
+ * @throws OptionsRefused (options) or ConfigError (variables), which lists every error
  */
 export function readBox({ parameters, environment }: StartRequest, command = 'npm start --'): BoxConfig {
   if (usesVariables({ parameters, environment })) return readBoxConfig(environment);
@@ -42,12 +42,12 @@ export function readBox({ parameters, environment }: StartRequest, command = 'np
   }
 }
 
-/** Whether the settings come from variables: any option on the command line replaces them all. */
+/** Whether the configuration comes from environment variables. Any command-line option disables all of them. */
 export function usesVariables({ parameters, environment }: StartRequest): boolean {
   return parameters.length === 0 && Object.keys(environment).some((name) => name.startsWith('BOX_'));
 }
 
-/** Puts options for variables in a sentence about settings, where options were given. */
+/** Replaces each BOX_* variable name in a message with the corresponding option. */
 export function withOptions(sentence: string): string {
   return sentence.replace(
     /\bBOX_[A-Z_]+/g,
@@ -55,14 +55,14 @@ export function withOptions(sentence: string): string {
   );
 }
 
-/** The settings from a command line. */
+/** Converts command-line options to the equivalent environment variables. */
 function readOptions(parameters: readonly string[], name: string): Environment {
   const command = new Command(name).description(
-    'Runs the whole identity service on this machine: accounts, tokens and storage of Firefox Sync, and an inbox for its mails.',
+    'Runs all services on this host: accounts, tokens and storage for Firefox Sync, and a test inbox for email.',
   );
   for (const { option } of OPTIONS) command.addOption(option);
   const typed = command
-    .addHelpText('after', '\nWithout options, the same settings are taken from variables that begin with BOX_.')
+    .addHelpText('after', '\nWithout options, the same settings are read from BOX_* environment variables.')
     .showHelpAfterError()
     // Commander exits with 1, after which a supervisor would restart the box for ever.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT_USAGE))

@@ -1,6 +1,6 @@
 /**
- * Output of the box: logs are kept in the folder that systemd gives it for them; else in the data folder, and also on standard error, readable
- * on a terminal and as JSON lines elsewhere. Addresses to open are on standard output.
+ * Log and console output of the box. Logs go to systemd's logs directory if there is one. Otherwise they go to the data
+ * folder and to stderr, pretty-printed on a terminal and as JSON lines elsewhere. Service URLs go to stdout.
  */
 
 import { join } from 'node:path';
@@ -13,14 +13,14 @@ import { KEPT_LINES_FOLDER } from '../platform/log-segments.ts';
 import { keepLines } from './kept-lines.ts';
 import type { BoxPlan } from './roles.ts';
 
-/** A process that another one started may hold the output open. */
+/** Limits the wait for final output, because a grandchild process may keep a pipe open. */
 const LAST_WORDS_MS_MAX = 1000;
 
 export interface Output {
   readonly log: Log;
-  /** Takes what a process prints. */
+  /** Copies a child process's output stream to the log. */
   readonly follow: (stream: Readable) => void;
-  /** Resolves when the last words of all processes have been taken. */
+  /** Resolves when the remaining output of all child processes has been read. */
   ended(): Promise<void>;
 }
 
@@ -29,7 +29,7 @@ export async function openOutput(dataFolder: string): Promise<Output> {
   const print = givenFolder === undefined ? await openPrinter() : undefined;
   const keep = keepLines({
     folder: givenFolder ?? join(dataFolder, KEPT_LINES_FOLDER),
-    tellLost: (lostLines) => log.error({ lostLines }, 'lines of the log could not be kept'),
+    tellLost: (lostLines) => log.error({ lostLines }, 'log lines were dropped because they could not be written'),
   });
   const write = (line: string) => {
     print?.(line);
@@ -58,7 +58,7 @@ function eachLine(take: (line: string) => void): Pick<Output, 'follow' | 'ended'
   };
 }
 
-/** Prints the URLs that a person needs to start. The last line says that all services are ready. */
+/** Prints the service URLs. The last line signals that all services are ready. */
 export function printReady(
   {
     publicUrl,
@@ -77,7 +77,7 @@ export function printReady(
     process.stdout.write(`firefox ${preferences.join(' ')}\ntokens ${tokensUrl}\n`);
   }
   if (storageUrl !== undefined) process.stdout.write(`storage ${storageUrl}\n`);
-  // This command is the same on each system.
+  // These steps are the same on every operating system.
   if (authorityFile !== undefined)
     process.stdout.write(`trust ${authorityFile} (Firefox: Settings, View Certificates, Authorities, Import)\n`);
   const urls = [publicUrl, ...(mailUrl === undefined ? [] : [mailUrl])].join(' ');

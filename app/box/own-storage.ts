@@ -1,4 +1,4 @@
-/** Whether the box keeps the data of Firefox Sync itself, and where clients find them. */
+/** Determines whether the box runs its built-in Sync storage service, and the service's port, URL and quota. */
 
 import { isNodeAddress } from '../assignments/node-secrets.ts';
 import { hostOnThisMachine } from '../platform/addresses.ts';
@@ -7,26 +7,26 @@ import { LOOPBACK } from './listening.ts';
 import type { RequestedPort } from './ports.ts';
 import type { StorageBefore } from './storage-before.ts';
 
-/** Where storage servers listen by default, and where each box sends people who develop with it. */
+/** The default port of storage servers. A development box directs its users to it. */
 const USUAL_PORT = 8000;
 export const USUAL_STORAGE_NODE = addressHere(USUAL_PORT);
 
-/** In production. Of a thousand people, 999 have less than 25 MiB. */
+/** The default quota in production. 99.9% of users store less than 25 MiB. */
 const QUOTA_MIB = 1000;
 
-/** The storage service of a box that has one. */
+/** URLs of the built-in storage service. */
 export interface OwnStorage {
-  /** Its address as clients have it. */
+  /** The public URL that clients use. */
   readonly node: string;
-  /** Where the other services find it. */
+  /** The internal URL that the other services use. */
   readonly url: string;
 }
 
 type KnownBefore = Omit<StorageBefore, 'people'>;
 
 /**
- * The port that the box asks for its storage service; undefined where it is to have none. In production, a box whose operator has added storage
- * nodes goes on with those, unless a URL is given for a service of its own.
+ * Returns the port to request for the storage service, or undefined if the service is disabled. A production box with
+ * operator-added storage nodes keeps using those, unless BOX_STORAGE_URL is set.
  */
 export function storagePort(config: BoxConfig, before: KnownBefore): RequestedPort | undefined {
   if (config.BOX_STORAGE_NODE !== undefined || (config.BOX_PRODUCTION && !isWanted(config, before))) return undefined;
@@ -43,14 +43,14 @@ function isWanted(
   return !hasNodes && isNodeAddress(tokens);
 }
 
-/** A box whose people have their data here, or that was told to have a storage service, does not start without it. */
+/** The port is mandatory if the box already holds Sync data or BOX_STORAGE_URL is set. */
 function productionPort({ BOX_STORAGE_URL: url }: BoxConfig, { hasRecords }: KnownBefore): RequestedPort {
   return url !== undefined || hasRecords ? USUAL_PORT : { ifFree: USUAL_PORT };
 }
 
 /**
- * People keep the address that they were given, also by a box that took any free port. Before there was a storage service, each box in
- * development has sent its people to the usual port.
+ * Reuses the port that users were last assigned, even if it was chosen at random. Releases without a storage service
+ * always directed development users to the default port.
  */
 function developmentPort(config: BoxConfig, { nodeSecrets, addresses }: KnownBefore): RequestedPort {
   const takesAny = config.BOX_PORT === 0;
@@ -65,16 +65,16 @@ function addressHere(port: number): string {
   return `http://${LOOPBACK}:${port}`;
 }
 
-/** The port of an address that a box in development gives to people on its own machine; undefined for any other. */
+/** Returns the port of an `http://127.0.0.1` address, or undefined for any other address. */
 function portHere(address: string): number | undefined {
   const [, port] = /^http:\/\/127\.0\.0\.1:(\d+)$/.exec(address) ?? [];
   return port === undefined ? undefined : Number(port);
 }
 
 /**
- * The settings for a start at which another program has the port of the storage service, and else as they are: people keep their address, and
- * find their data there after the next start.
- * @param found the port that the service gets; 0 for none
+ * In development, treats the storage address as an external node if another program occupies its port. Users then keep
+ * their node assignment and find their data again after the next start.
+ * @param found the port allocated to the storage service, or 0 if none
  */
 export function withStorageNode(config: BoxConfig, wish: RequestedPort | undefined, found: number): BoxConfig {
   const isTaken = found === 0 && typeof wish === 'object' && 'ifFree' in wish;
@@ -82,8 +82,8 @@ export function withStorageNode(config: BoxConfig, wish: RequestedPort | undefin
 }
 
 /**
- * The storage node that users are given; undefined where operators add nodes.
- * @param port of the box's own storage service; 0 where there is none
+ * Returns the storage node to assign to users, or undefined if the operator manages the nodes.
+ * @param port the port of the built-in storage service, or 0 if it is disabled
  */
 export function storageNodeOf(config: BoxConfig, port: number): string | undefined {
   const { BOX_PRODUCTION: production, BOX_STORAGE_NODE: node, BOX_STORAGE_URL: url, BOX_TOKEN_URL: tokens } = config;
@@ -92,13 +92,16 @@ export function storageNodeOf(config: BoxConfig, port: number): string | undefin
   return url ?? (production ? tokens : (config.BOX_URL ?? addressHere(port)));
 }
 
-/** The address on which the storage service listens: where its URL leads. */
+/** Returns the listen address of the storage service, which must be reachable through its public URL. */
 export function storageHostOf({ BOX_LISTEN_HOST: host = LOOPBACK, ...config }: BoxConfig): string {
   const hasOwnUrl = config.BOX_PRODUCTION || (config.BOX_STORAGE_URL ?? config.BOX_URL) !== undefined;
   return hasOwnUrl || hostOnThisMachine(host) === LOOPBACK ? host : LOOPBACK;
 }
 
-/** How much each person may store, in MiB; undefined: any amount. Strangers may sign up in production, and must not fill the disk. */
+/**
+ * Returns the per-user quota in MiB, or undefined for no limit. The production default keeps open sign-up from filling
+ * the disk.
+ */
 export function storageQuotaOf({
   BOX_STORAGE_QUOTA_MIB: quota,
   BOX_PRODUCTION: production,

@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
 import { LOOPBACK } from './listening.ts';
 
-/** Processes of a killed box need a moment to notice that and to end. */
+/** How long to wait for a busy port. The child processes of a killed box take a moment to exit. */
 const TAKEN_MS_MAX = 2000;
 const TRY_EVERY_MS = 50;
 const PORTS_END = 65_536;
@@ -15,7 +15,7 @@ export class PortTaken extends Error {
   override readonly name = 'PortTaken';
 }
 
-/** A port; 0 for any free one; the first free one from a port on; or a port that may be missing. */
+/** An exact port, 0 for any free port, the first free port starting at `from`, or an optional port (`ifFree`). */
 export type RequestedPort = number | { readonly from: number } | { readonly ifFree: number };
 
 const NEXT_PORTS_MAX = 50;
@@ -26,8 +26,9 @@ const FREE_PORTS_END = 28_000;
 const RESERVED_MS = 120_000;
 
 /**
- * Finds a free port for each request; 0 where none is requested, or one that may be missing is taken. All are bound until all are found, so that none is found twice.
- * @param hosts the addresses on which the ports must be free, where that is not loopback.
+ * Finds a free port for each request. The result is 0 for an undefined request or a busy optional port. Ports stay
+ * bound until all are found, so none is returned twice.
+ * @param hosts the address to bind for each port; defaults to loopback.
  * @throws PortTaken
  */
 export async function findPorts<Name extends string>(
@@ -71,7 +72,7 @@ async function holdAny(host: string): Promise<Server> {
     const held = (await reserve(port)) ? await hold(port, host).catch(() => undefined) : undefined;
     if (held !== undefined) return held;
   }
-  // Also reports a host on which nothing can listen.
+  // Let the kernel choose. This also surfaces the error if the address cannot be bound at all.
   return hold(0, host);
 }
 
@@ -115,13 +116,13 @@ function hold(port: number, host: string): Promise<Server> {
 function whyNot({ code, message }: NodeJS.ErrnoException, { port, host }: { port: number; host: string }): string {
   switch (code) {
     case 'EADDRINUSE':
-      return `port ${port} cannot be used: another program has it`;
+      return `port ${port} cannot be used: it is already in use`;
     case 'EACCES':
-      return `port ${port} cannot be used: this user may not have one so low; choose a port above 1023`;
+      return `port ${port} cannot be used: permission denied; choose a port above 1023`;
     case 'EADDRNOTAVAIL':
     case 'EAFNOSUPPORT':
     case 'ENOTFOUND':
-      return `nothing can listen on ${host}: it is no address of this machine`;
+      return `cannot listen on ${host}: it is not an address of this host`;
     default:
       return `port ${port} of ${host} cannot be used: ${message}`;
   }

@@ -1,4 +1,4 @@
-/** A process that the box runs from time to time, unlike the role processes, which run all the time. */
+/** Runs a child process periodically. */
 
 import type { ChildProcess } from 'node:child_process';
 import { attempt, type Child, endProcess } from '../platform/child.ts';
@@ -9,15 +9,15 @@ interface RepeatedOptions {
   readonly name: string;
   readonly start: () => ChildProcess;
   readonly log: Log;
-  /** From the start of the box to the first run. */
+  /** Delay before the first run. */
   readonly firstAfterMs: number;
-  /** From the start of a run to the start of the next one; a run that still goes on is waited for. */
+  /** Interval between the starts of two runs. Runs never overlap. */
   readonly everyMs: number;
-  /** A run that takes longer is stopped: the next one continues its work. */
+  /** Timeout after which a run is terminated. The next run continues its work. */
   readonly runMsMax: number;
 }
 
-/** Runs a process again and again, one at a time, until it is stopped. */
+/** Schedules the process until the returned handle is stopped. */
 export function startRepeated({ name, start, log, firstAfterMs, everyMs, runMsMax }: RepeatedOptions): Child {
   let running: ChildProcess | undefined;
   let stopping = false;
@@ -27,7 +27,7 @@ export function startRepeated({ name, start, log, firstAfterMs, everyMs, runMsMa
       clearTimeout(late);
       running = undefined;
       if (stopping) return;
-      if (!isGood) log.warn({ process: name, ...what }, 'a process did not do all of its work, and is run again later');
+      if (!isGood) log.warn({ process: name, ...what }, 'a periodic job failed and will run again later');
       timer = setTimeout(run, Math.max(0, startedAt + everyMs - Date.now()));
     };
     const late = setTimeout(() => running?.kill('SIGTERM'), runMsMax);

@@ -1,4 +1,4 @@
-/** A program of the release as the box runs it. */
+/** Forks one of the release's programs as a child process of the box. */
 
 import { type ChildProcess, fork } from 'node:child_process';
 import type { Readable } from 'node:stream';
@@ -9,16 +9,16 @@ const STANDARD_ERROR = 2;
 
 interface RoleProcessOptions {
   readonly program: string;
-  /** Arguments of the program. @default none: a role has settings alone */
+  /** Command-line arguments. @default none, because roles are configured by environment variables */
   readonly parameters?: readonly string[];
   readonly settings: Readonly<Record<string, string>>;
-  /** Node's options on memory. */
+  /** Node flags that tune memory use. */
   readonly nodeFlags: readonly string[];
-  /** Takes what the process prints: a function, or an open file; undefined: our own standard error. */
+  /** Destination of stdout and stderr: a callback or a file descriptor. Undefined selects the parent's stderr. */
   readonly output: ((stream: Readable) => void) | number | undefined;
 }
 
-/** Starts a program of the release. It ends when this process does. */
+/** Forks the program. The child exits when this process exits. */
 export function forkRole(options: RoleProcessOptions): ChildProcess {
   const { program, parameters = [], settings, nodeFlags, output } = options;
   const environment = {
@@ -26,9 +26,9 @@ export function forkRole(options: RoleProcessOptions): ChildProcess {
     HOME: process.env['HOME'],
     TMPDIR: process.env['TMPDIR'],
     NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
-    // Further trusted authorities from the environment of the box, for example of a home network or a mail server.
+    // Additional trusted CAs, for example for a home network or a mail server.
     NODE_EXTRA_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'],
-    // By default, the C library has a heap for each of a process's many threads.
+    // Saves memory: by default, glibc creates a malloc arena per thread.
     MALLOC_ARENA_MAX: '2',
     ...settings,
   };
@@ -45,7 +45,7 @@ export function forkRole(options: RoleProcessOptions): ChildProcess {
   return child;
 }
 
-/** Exit code of a role that has logged what is wrong with its settings (`EX_CONFIG`). */
+/** Whether a role exited with `EX_CONFIG`, after logging its configuration errors. */
 export function isRefusedConfig(exitCode: number | null): boolean {
   return exitCode === EXIT_CONFIG;
 }

@@ -1,4 +1,4 @@
-/** The settings of every role on one machine, where they differ from the defaults: in development and in production. */
+/** Derives each role's environment variables from the box's configuration. Only non-default values are set. */
 
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -13,11 +13,11 @@ import { type OwnStorage, storageHostOf, storageNodeOf, storageQuotaOf } from '.
 import type { RingAccess } from './ring/ring.ts';
 
 const DAY_MS = 86_400_000;
-/** People who may store their data on a box in production, until its operator changes it by `picl-idp nodes update`. */
+/** Initial user capacity of the storage service in production. Change it with `picl-idp nodes update`. */
 const STORAGE_USERS_MAX = 100;
-/** Clients are refused within two seconds when a neighbour hangs. */
+/** Ensures that clients get an error within two seconds if a downstream service hangs. */
 const CALL_MS_MAX = 1700;
-/** A Cassandra that has just started takes seconds for its first conditional writes. */
+/** The first LWTs after Cassandra starts take several seconds. */
 const CALL_MS_MAX_ON_RING = 10_000;
 
 export interface BoxPorts {
@@ -27,13 +27,13 @@ export interface BoxPorts {
   readonly dbwriter: number;
   readonly keysigner: number;
   readonly tokenserver: number;
-  /** 0 where the box has no storage service. */
+  /** 0 if the storage service is disabled. */
   readonly syncstorage: number;
 }
 
 /**
- * Small heaps are collected more often and stay small, which saves a laptop's memory. `--optimize-for-size` takes a third more processor
- * time, so it is for processes with few requests. The keysigner keeps little, and has Node's own sizes.
+ * Small heaps trade more frequent GC for lower memory use. `--optimize-for-size` costs a third more CPU time, so only
+ * low-traffic processes use it. The keysigner retains little and uses Node's defaults.
  */
 const NODE_FLAGS: Readonly<Record<Role['name'], readonly string[]>> = {
   'mail-sink': ['--optimize-for-size', '--max-semi-space-size=1'],
@@ -48,19 +48,19 @@ export interface Role {
   readonly name: 'mail-sink' | 'keysigner' | 'dbwriter' | 'webhead' | 'tokenserver' | 'syncstorage';
   readonly settings: Readonly<Record<string, string>>;
   readonly nodeFlags: readonly string[];
-  /** The URL that says whether it serves. */
+  /** The URL of the role's health check. */
   readonly heartbeatUrl: string;
 }
 
 export interface BoxPlan {
   readonly publicUrl: string;
-  /** The inbox for mails that the box sends; undefined where they go out to people. */
+  /** The URL of the mail sink's inbox, or undefined if real email is sent. */
   readonly mailUrl: string | undefined;
-  /** The URL of the token server; undefined where there is none. */
+  /** The URL of the token server, or undefined if it is disabled. */
   readonly tokensUrl: string | undefined;
-  /** The URL of the storage service; undefined where the box has none. */
+  /** The URL of the storage service, or undefined if it is disabled. */
   readonly storageUrl: string | undefined;
-  /** The storage node that the box gives its users; undefined where operators add nodes. */
+  /** The storage node assigned to users, or undefined if the operator manages the nodes. */
   readonly storageNode: string | undefined;
   readonly roles: readonly Role[];
 }
@@ -68,13 +68,13 @@ export interface BoxPlan {
 interface BoxParts {
   readonly ports: BoxPorts;
   readonly data: DataFolder;
-  /** The folder of the release that runs. */
+  /** The directory of the running release. */
   readonly release: string;
-  /** The ring that is the store; undefined: the embedded one is. */
+  /** Cassandra connection settings, or undefined with SQLite. */
   readonly ring: RingAccess | undefined;
-  /** The certificate for HTTPS with clients; undefined: plain HTTP. */
+  /** The HTTPS certificate, or undefined for plain HTTP. */
   readonly certificate?: BoxCertificate | undefined;
-  /** Path of a file with that certificate's authority and all other trusted ones. */
+  /** Path of the CA bundle, which includes the CA of `certificate`. */
   readonly trustedFile?: string | undefined;
 }
 
@@ -143,7 +143,7 @@ interface Shared {
   readonly ports: BoxPorts;
   readonly data: DataFolder;
   readonly publicUrl: string;
-  /** The box's own storage service; undefined where there is none. */
+  /** The built-in storage service, or undefined if it is disabled. */
   readonly storage: OwnStorage | undefined;
   readonly ring: RingAccess | undefined;
   readonly certificate: BoxCertificate | undefined;
@@ -181,7 +181,7 @@ function dbwriterSettings(shared: Shared) {
     DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,
     DBWRITER_REGION: 'local',
     ...storeSettings('DBWRITER', shared),
-    // The ring's schema is migrated before any service uses it.
+    // The box migrates the Cassandra schema itself, before the services start.
     DBWRITER_MIGRATE_AT_START: ring === undefined,
     DBWRITER_PUBLIC_URL: publicUrl,
     DBWRITER_SEALING_KEYRING_SECRET: data.secrets.sealingKeyring,
@@ -192,14 +192,14 @@ function dbwriterSettings(shared: Shared) {
     ...optional('DBWRITER_STORAGE_URL', storage?.url),
     ...(storage?.url.startsWith('https:') === true ? optional('NODE_EXTRA_CA_CERTS', trustedFile) : {}),
     ...optional('DBWRITER_STORAGE_SECRET', storage && data.secrets.dbwriterToSyncstorage),
-    // Strangers may sign up, and must not fill the disk.
+    // Keep open sign-up from filling the disk.
     ...(config.BOX_PRODUCTION && storage ? { DBWRITER_STORAGE_NODE_CAPACITY: STORAGE_USERS_MAX } : {}),
     ...optional('DBWRITER_RATE_LIMIT_EXEMPT', config.BOX_RATE_LIMIT_EXEMPT?.join(',')),
     DBWRITER_MAIL_SENDER: config.BOX_MAIL_SENDER,
     DBWRITER_MAIL_CONTENT_URL: `${publicUrl}/pages`,
     DBWRITER_MAIL_SYNC_URL: `${publicUrl}/pages/connect`,
     ...mailTransportSettings(config, ports),
-    // There is no other region to bring back dead rows, and no service is away for long.
+    // Short retention is safe: no other region can resurrect deleted rows, and no service stays down for long.
     DBWRITER_DEAD_ROWS_KEPT_MS: 2 * DAY_MS,
     DBWRITER_EVENTS_KEPT_MS: 7 * DAY_MS,
     DBWRITER_DRAIN_MS: 0,
@@ -222,7 +222,7 @@ function storeSettings(
     [`${role}_CASSANDRA_PORT`]: ring.port,
     [`${role}_CASSANDRA_DATA_CENTRE`]: ring.dataCentre,
     [`${role}_CASSANDRA_ROLE_SECRET`]: ring.roleSecrets[role],
-    // All clients on one machine have one address.
+    // All local clients share one IP address.
     [`${role}_CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX`]: 10_000,
   };
 }
@@ -296,7 +296,7 @@ function syncstorageSettings({ config, ports, data, certificate }: Shared, { nod
   };
 }
 
-/** Settings for development only: in production, services have their defaults. */
+/** Returns the given overrides in development and none in production. */
 function inDevelopment<Settings extends object>({ BOX_PRODUCTION: production }: BoxConfig, settings: Settings) {
   return production ? {} : settings;
 }

@@ -1,4 +1,4 @@
-/** Warnings at the start about settings that will not work for some clients, before people make their accounts. */
+/** Startup warnings about settings that are insecure or will not work for some clients. */
 
 import { hostOnThisMachine, isLoopback, withoutBrackets } from '../platform/addresses.ts';
 import type { Environment } from '../platform/config.ts';
@@ -11,14 +11,14 @@ import type { BoxPlan } from './roles.ts';
 import type { StorageBefore } from './storage-before.ts';
 
 interface Places extends Pick<BoxPlan, 'publicUrl' | 'tokensUrl' | 'storageNode'> {
-  /** Whether the box was to have a storage service, and another program has its port. */
+  /** Whether the storage service could not start because its port is in use. */
   readonly isStoragePortTaken: boolean;
-  /** Of the storage service; 0 where there is none. */
+  /** The port of the storage service, or 0 if it is disabled. */
   readonly storagePort: number;
   readonly storageBefore: Pick<StorageBefore, 'hasRecords' | 'addresses' | 'people'>;
 }
 
-/** @returns a sentence for each problem, which names options or variables, as they were given */
+/** @returns one message per problem. Messages name options or variables, depending on which the operator used. */
 export function startWarnings(asked: StartRequest, config: BoxConfig, plan: Places): readonly string[] {
   const warnings = warningsOf(config, plan);
   return usesVariables(asked) ? warnings : [...warnings.map(withOptions), ...unreadVariables(asked.environment)];
@@ -29,36 +29,31 @@ function warningsOf(config: BoxConfig, plan: Places): readonly string[] {
   return [
     ...(isPlainElsewhere(publicUrl)
       ? [
-          `BOX_PUBLIC_URL: nobody can sign in to Sync at ${publicUrl}, since browsers make keys only on https pages and on those of their own machine; give it an https URL`,
+          `BOX_PUBLIC_URL: users cannot sign in to Sync at ${publicUrl}, because browsers derive keys only on https or localhost pages; use an https URL`,
         ]
       : []),
     ...(tokensUrl !== undefined && isPlainElsewhere(tokensUrl)
-      ? [
-          `BOX_TOKEN_URL: whoever listens on the way to ${tokensUrl} can take the tokens for people's data; give it an https URL`,
-        ]
+      ? [`BOX_TOKEN_URL: an eavesdropper can steal users' storage tokens from ${tokensUrl}; use an https URL`]
       : []),
     ...(leadsAstray(config)
-      ? [
-          `BOX_PUBLIC_URL: is missing, so that browsers on other machines are sent to ${publicUrl}, which is their own machine`,
-        ]
+      ? [`BOX_PUBLIC_URL: is missing, so remote browsers are sent to the loopback URL ${publicUrl}`]
       : []),
     ...openInbox(config),
     ...(tokensUrl === undefined ? withoutTokens(config) : [...storageWarnings(config, plan), ...lostData(plan)]),
   ];
 }
 
-/** Browsers treat pages of their own machine like https. */
+/** Browsers treat loopback pages as secure contexts, even over plain HTTP. */
 function isPlainElsewhere(url: string): boolean {
   return url.startsWith('http:') && !leadsToOwnMachine(url);
 }
 
-/** Whether a URL leads each machine to itself. */
 function leadsToOwnMachine(url: string): boolean {
   const { hostname } = new URL(url);
   return isLoopback(withoutBrackets(hostname)) || hostname.endsWith('.localhost');
 }
 
-/** @returns whether other machines can connect, for which a name such as `localhost` means themselves */
+/** Whether the box accepts remote connections but advertises a loopback URL. */
 function leadsAstray({ BOX_LISTEN_HOST: host, BOX_PUBLIC_URL: url }: BoxConfig): boolean {
   return url === undefined && host !== undefined && !isLoopback(host) && hostOnThisMachine(host) === LOOPBACK;
 }
@@ -66,7 +61,9 @@ function leadsAstray({ BOX_LISTEN_HOST: host, BOX_PUBLIC_URL: url }: BoxConfig):
 function openInbox(config: BoxConfig): readonly string[] {
   return isLoopback(listenHostOf(config)) || !hasMailSink(config)
     ? []
-    : ["BOX_LISTEN_HOST: whoever reaches this machine can read everybody's mail in the sink, and set their passwords"];
+    : [
+        "BOX_LISTEN_HOST: anyone who can reach this host can read all email in the mail sink and reset any user's password",
+      ];
 }
 
 function withoutTokens(config: BoxConfig): readonly string[] {
@@ -78,50 +75,48 @@ function withoutTokens(config: BoxConfig): readonly string[] {
     'BOX_STORAGE_QUOTA_MIB',
   ] as const;
   return [
-    'BOX_TOKEN_URL: is missing, so that there is no token server: nobody can sync',
+    'BOX_TOKEN_URL: is missing, so the token server is disabled and users cannot sync',
     ...without
       .filter((name) => config[name] !== undefined)
       .map((name) => `${name}: has no effect without BOX_TOKEN_URL`),
   ];
 }
 
-/** About where people's data are. */
+/** Warns if users cannot reach the storage service. */
 function storageWarnings(config: BoxConfig, plan: Places): readonly string[] {
   const { publicUrl, tokensUrl = publicUrl, storageNode: node, isStoragePortTaken, storageBefore } = plan;
   const isForOthers = ![publicUrl, tokensUrl].every(leadsToOwnMachine) || !isLoopback(listenHostOf(config));
   const data =
-    node === undefined ? 'nobody can sync yet' : `people are sent to that program for their data, at ${node}`;
+    node === undefined ? 'users cannot sync yet' : `users are sent to that program for their data, at ${node}`;
   const remedy = storageBefore.hasRecords
-    ? 'end that program, and start this again: the data are here'
-    : 'choose another port, or say by BOX_STORAGE_NODE that it is a storage server';
+    ? 'stop that program and restart the box, which holds the data'
+    : 'choose another port, or set BOX_STORAGE_NODE if that program is a storage server';
   return [
     ...(isStoragePortTaken
-      ? [`BOX_STORAGE_PORT: another program has the port of the storage service, so that ${data}; ${remedy}`]
+      ? [`BOX_STORAGE_PORT: another program is using the port of the storage service, so ${data}; ${remedy}`]
       : []),
     ...(isForOthers && config.BOX_STORAGE_NODE === undefined && node !== undefined && leadsToOwnMachine(node)
-      ? [
-          `BOX_STORAGE_URL: is missing, so that people on other machines are sent to ${node} for their data, which is their own machine`,
-        ]
+      ? [`BOX_STORAGE_URL: is missing, so remote users are sent to the loopback URL ${node} for their data`]
       : []),
   ];
 }
 
-/** About people who do not find what they have stored. */
+/** Warns if a new, empty storage service has taken over the address of an external one. */
 function lostData({ storagePort, storageBefore, storageNode }: Places): readonly string[] {
   if (storagePort === 0) return [];
   const isTakenOver = !storageBefore.hasRecords && storageNode === USUAL_STORAGE_NODE;
   return [
     ...(isTakenOver && (storageBefore.people.get(USUAL_STORAGE_NODE) ?? 0) > 0
       ? [
-          `BOX_STORAGE_NODE: is missing, and people have had their data at ${USUAL_STORAGE_NODE}, where a new storage service answers now; if a storage server of yours has the data, start that first, and then this with BOX_STORAGE_NODE ${USUAL_STORAGE_NODE}`,
+          `BOX_STORAGE_NODE: is missing, but users have stored data at ${USUAL_STORAGE_NODE}, where a new storage service is now listening; if your own storage server has the data, start it first, then start the box with BOX_STORAGE_NODE ${USUAL_STORAGE_NODE}`,
         ]
       : []),
   ];
 }
 
-/** Variables of the box that are ignored, since its command line replaces them. */
+/** Warns about BOX_* variables that are ignored because command-line options were given. */
 function unreadVariables(environment: Environment): readonly string[] {
   return Object.keys(environment)
     .filter((name) => name.startsWith('BOX_'))
-    .map((name) => `${name}: is not read, since there are options on the command line`);
+    .map((name) => `${name}: is ignored because command-line options were given`);
 }

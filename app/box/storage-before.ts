@@ -1,4 +1,4 @@
-/** What earlier starts have left that says where people have their data: read before any service runs, whichever release wrote it. */
+/** Reads where users' Sync data is stored, before any service starts. Works with the databases of any release. */
 
 import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
@@ -8,17 +8,17 @@ import type { DataActivity } from '../storage/move-users.ts';
 import { readAddresses } from '../syncstorage/store/addresses.ts';
 import type { DataFolder } from './data-folder.ts';
 
-/** A process of a box that was killed may still have a lock. */
+/** A child process of a killed box may still hold a database lock. */
 const BUSY_MS_MAX = 5000;
 
 export interface StorageBefore {
-  /** The secrets of the storage nodes that the box knows. */
+  /** The secrets of the known storage nodes. */
   readonly nodeSecrets: NodeSecrets;
-  /** Whether the box has had a storage service. */
+  /** Whether the built-in storage service has run before. */
   readonly hasRecords: boolean;
-  /** The addresses that it has had, the latest one last. */
+  /** The past addresses of the built-in storage service, oldest first. */
   readonly addresses: readonly string[];
-  /** How many people have each storage node. */
+  /** The number of users per storage node. */
   readonly people: ReadonlyMap<string, number>;
 }
 
@@ -34,12 +34,12 @@ export function readStorageBefore(
   };
 }
 
-/** The addresses of the box's own storage service, the latest one last. */
+/** Returns the past addresses of the built-in storage service, oldest first. */
 export function readOwnAddresses(recordsFile: string): readonly string[] {
   return readFrom(recordsFile, readAddresses) ?? [];
 }
 
-/** Whether users of accounts are stored under another host, or have kept data sets. */
+/** Whether any account's token server user is stored under another host name or has a retained data set. */
 export function hasUsersToMove(
   sqliteFile: string,
   { host, foreignHosts }: { readonly host: string; readonly foreignHosts: readonly string[] },
@@ -55,10 +55,13 @@ export function hasUsersToMove(
   return readFrom(sqliteFile, read) ?? false;
 }
 
-/** What a uid has stored in the box's own storage service. @throws what SQLite throws: a guess could take a user's data out of use */
+/**
+ * Summarizes a uid's data in the built-in storage service.
+ * @throws SQLite errors, because guessing could deactivate a user's data
+ */
 export function readActivity(recordsFile: string, uid: number): DataActivity {
   using database = new DatabaseSync(recordsFile, { readOnly: true, timeout: BUSY_MS_MAX });
-  // The times of records, since a restore raises those of collections.
+  // Use record timestamps, because a restore advances the collection timestamps.
   const collections = database
     .prepare(
       'SELECT name, (SELECT max(modified) FROM records WHERE collection = number) AS at FROM collections WHERE uid = ?',
@@ -74,7 +77,7 @@ function readPeople(database: DatabaseSync): readonly (readonly [string, number]
   return nodes.map(({ node, people }) => [String(node), Number(people)]);
 }
 
-/** @returns undefined for a file that is not there, or is damaged: the service that needs it says so */
+/** @returns undefined if the file is missing or corrupt. The service that owns the file reports that error. */
 function readFrom<Value>(file: string, read: (database: DatabaseSync) => Value): Value | undefined {
   if (!existsSync(file)) return undefined;
   try {

@@ -1,4 +1,4 @@
-/** The box's regular work for storage nodes, beside its roles: it purges data that users left there, and takes up new secrets. */
+/** The box's background jobs for storage nodes: purging abandoned data and activating rotated secrets. */
 
 import { createInterface } from 'node:readline';
 import { SYNC_SERVICE } from '../assignments/services.ts';
@@ -11,16 +11,16 @@ import { forkRole } from './role-process.ts';
 
 const MINUTE_MS = 60_000;
 const PURGE_EVERY_MS = 24 * 60 * MINUTE_MS;
-/** Later than the start, when the box is busy. */
+/** Delayed because the box is busy at startup. */
 const PURGE_FIRST_MS = 10 * MINUTE_MS;
 const PURGE_MS_MAX = 60 * MINUTE_MS;
 const ASK_EVERY_MS = 5000;
 const UNASKED_MS_MAX = 60 * MINUTE_MS;
 const OLD_SECRET_SIGNS =
-  'tokens for a storage node are signed with its old secret still: give it the new one (`picl-idp secrets show NODE`) and restart it; if it has that already and this machine cannot reach it, `picl-idp secrets rotate NODE --in 0`';
+  'tokens for a storage node are still signed with its old secret: configure the new one (`picl-idp secrets show NODE`) and restart the node; if that is done but this host cannot reach the node, run `picl-idp secrets rotate NODE --in 0`';
 
 interface PurgingOptions {
-  /** The command line `picl-idp` of the release that runs. */
+  /** Path of the running release's `picl-idp` program. */
   readonly program: string;
   /** The box's data folder. */
   readonly folder: string;
@@ -29,7 +29,7 @@ interface PurgingOptions {
   readonly firstAfterMs?: number;
 }
 
-/** Purges once a day, as `picl-idp purge` does. */
+/** Runs `picl-idp purge` once a day. */
 export function startPurging({ program, folder, log, firstAfterMs = PURGE_FIRST_MS }: PurgingOptions): Child {
   const name = 'purge';
   return startRepeated({
@@ -50,37 +50,38 @@ export function startPurging({ program, folder, log, firstAfterMs = PURGE_FIRST_
 }
 
 interface FollowingOptions {
-  /** To the signing secret of token servers. */
+  /** Reference to the token servers' signing secret. */
   readonly reference: string;
   readonly log: Log;
   /** @default five seconds */
   readonly askEveryMs?: number;
-  /** How long the new secret of a node that cannot be asked waits. @default an hour */
+  /** How long to wait before activating the new secret of an unreachable node. @default one hour */
   readonly unaskedMsMax?: number;
 }
 
-/** A node whose new secret waits. */
+/** The state of a node whose new secret is not active yet. */
 interface Wait {
-  /** When the node was asked first, in ms since the epoch. */
+  /** When the node was first probed, in ms since the epoch. */
   readonly since: number;
   readonly hasRefused: boolean;
   readonly obstacle: string;
 }
 
 /**
- * Signs tokens with a node's new secret as soon as the node accepts it, however it was restarted after `picl-idp secrets rotate`.
- * Clients may reach a node that this machine does not: its new secret signs after an hour, unless the node has refused it meanwhile.
+ * Polls nodes after `picl-idp secrets rotate`, and activates each new secret as soon as its node accepts it. Clients
+ * may be able to reach a node that this host cannot. Such a node's secret is activated after an hour, unless the node
+ * has rejected it.
  */
 export function followRotations(options: FollowingOptions): Child {
   const { reference, log, askEveryMs = ASK_EVERY_MS, unaskedMsMax = UNASKED_MS_MAX } = options;
   const waits = new Map<string, Wait>();
   let isAsking = false;
   const askOne = async (node: string, secret: string) => {
-    // Loaded only when there is a node to ask.
+    // Imported lazily, because rotations are rare.
     const { signWithNewSecret, takeUpSecret } = await import('../operator/assignments/rotation.ts');
     const obstacle = await takeUpSecret(reference, { node, service: SYNC_SERVICE });
     if (obstacle === undefined) {
-      log.info({ node }, 'a storage node takes its new secret: tokens are signed with it from now on');
+      log.info({ node }, 'a storage node accepted its new secret: tokens are now signed with it');
       return;
     }
     const before = waits.get(node);
@@ -90,7 +91,7 @@ export function followRotations(options: FollowingOptions): Child {
     waits.set(node, wait);
     if (wait.hasRefused || Date.now() - since < unaskedMsMax) return;
     await signWithNewSecret(reference, { node, secret });
-    log.warn({ node }, 'a storage node could not be asked: tokens are signed with its new secret from now on');
+    log.warn({ node }, 'a storage node is unreachable: tokens are now signed with its new secret');
   };
   const ask = async () => {
     const waiting = pendingSecrets(await readJsonSecret(reference, signingSecretSchema));
@@ -101,7 +102,7 @@ export function followRotations(options: FollowingOptions): Child {
     if (isAsking) return;
     isAsking = true;
     ask()
-      .catch((err: unknown) => log.warn({ err }, 'new secrets of storage nodes cannot be taken up'))
+      .catch((err: unknown) => log.warn({ err }, 'failed to activate new storage node secrets'))
       .finally(() => {
         isAsking = false;
       });

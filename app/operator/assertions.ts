@@ -1,4 +1,4 @@
-/** `picl-idp assertions`: prints BrowserID assertions of users who exist only in load tests. */
+/** `picl-idp assertions`: prints BrowserID assertions for load-test users. */
 
 import { Command, Option } from 'commander';
 import { FLAWS, type Flaw } from '../loadtest/flaws.ts';
@@ -19,15 +19,16 @@ interface AssertionOptions {
 
 export function assertionsCommand(): Command {
   return new Command('assertions')
-    .description('Prints assertions of load-test users, one a line, for clients that ask token servers for tokens.')
-    .requiredOption('--audience <url>', 'the token servers, for example http://127.0.0.1:9002', originOf)
-    .option('--key <secret>', 'file:PATH or secretsmanager:NAME of the key; unset: the one that a box trusts')
-    .option('--count <number>', 'how many', wholeUpTo(COUNT_MAX), 1)
-    .option('--known', 'of user0, user1 and so on, the same users each time, instead of new ones', false)
-    .addOption(
-      new Option('--flaw <kind>', 'make assertions that token servers must refuse, with this flaw').choices(FLAWS),
+    .description('Prints BrowserID assertions for load-test users, one per line, to send to token servers.')
+    .requiredOption('--audience <url>', 'token server URL, for example http://127.0.0.1:9002', originOf)
+    .option(
+      '--key <secret>',
+      'signing key, as file:PATH or secretsmanager:NAME (default: the test key that a box trusts)',
     )
-    .option('--hours <number>', 'how long they are valid', wholeUpTo(HOURS_MAX), 24)
+    .option('--count <number>', 'number of assertions', wholeUpTo(COUNT_MAX), 1)
+    .option('--known', 'use the fixed users user0, user1 and so on instead of new ones', false)
+    .addOption(new Option('--flaw <kind>', 'generate invalid assertions with this defect').choices(FLAWS))
+    .option('--hours <number>', 'validity period', wholeUpTo(HOURS_MAX), 24)
     .addHelpText(
       'after',
       `\nTo try it here:\n  npm start -- --loadtest\n  curl -H "Authorization: BrowserID $(npx picl-idp assertions --audience http://127.0.0.1:9002)" http://127.0.0.1:9002/1.0/sync/1.5`,
@@ -36,7 +37,7 @@ export function assertionsCommand(): Command {
 }
 
 async function printAssertions({ audience, key, count, known, flaw, hours }: AssertionOptions): Promise<void> {
-  // Loaded only when run, so that the help of all commands comes at once.
+  // Imported lazily to keep `--help` fast.
   const [
     { createAssertionKey, LOADTEST_HOST, privateKeySchema, wellKnownKey },
     { createSyncUsers },

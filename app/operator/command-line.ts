@@ -1,9 +1,9 @@
-/** The command line `picl-idp`, whichever commands it has. */
+/** Runs the `picl-idp` CLI with a given set of commands. */
 
 import { Command } from 'commander';
 import { explain } from './explain.ts';
 
-/** Runs the command that this process's arguments name. An error becomes a line and exit code 1. */
+/** Runs the command in `process.argv`. On an error, prints one line and sets exit code 1. */
 export async function runCommandLine(description: string, commands: readonly Command[]): Promise<void> {
   const program = new Command('picl-idp')
     .description(description)

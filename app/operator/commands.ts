@@ -1,4 +1,4 @@
-/** The commands of `picl-idp` that work beside a service: a release has these alone, a checkout has more. */
+/** Lists the `picl-idp` commands that are available in both a release and a checkout. */
 
 import type { Command } from 'commander';
 import { assertionsCommand } from './assertions.ts';
@@ -8,7 +8,7 @@ import { firefoxCommand } from './firefox/command.ts';
 import { migrateCommand } from './migrate.ts';
 import { startCommand } from './start.ts';
 
-/** @param others commands that only one of the two command lines has, or has in another form; in the help they follow `migrate` */
+/** @param others commands specific to the release or checkout CLI. The help lists them after `migrate`. */
 export function serviceCommands(...others: readonly Command[]): readonly Command[] {
   return [
     startCommand(),

@@ -1,4 +1,4 @@
-/** Where operators' commands on nodes and their users go: the dbwriters of a box on this machine, or those that options name. */
+/** Connects operator commands to a dbwriter: the local box's by default, or the one given by `--dbwriter`. */
 
 import { join, resolve } from 'node:path';
 import { readJsonSecret, readPairSecrets } from '../platform/secrets.ts';
@@ -22,7 +22,7 @@ interface Target extends Pick<OperatorsFile, 'dbwriterUrl' | 'operatorSecret' | 
   readonly contact?: Endpoint | undefined;
 }
 
-/** @throws Error that says what to do. */
+/** @throws Error that explains the fix. */
 async function findTarget(options: TargetOptions): Promise<Target> {
   const { data, dbwriter, operatorSecret, signingSecret, contact } = options;
   if (dbwriter !== undefined) {
@@ -32,7 +32,7 @@ async function findTarget(options: TargetOptions): Promise<Target> {
   const path = join(resolve(data), OPERATORS_FILE);
   const found = await readJsonSecret(`file:${path}`, operatorsFileSchema).catch((cause: Error) => {
     if ((cause.cause as NodeJS.ErrnoException | undefined)?.code !== 'ENOENT') throw cause;
-    throw new Error(`no box has run on ${resolve(data)}: start one, or name dbwriters by --dbwriter`, {
+    throw new Error(`no box has run on ${resolve(data)}: start one, or pass --dbwriter`, {
       cause: cause.cause,
     });
   });
@@ -40,8 +40,8 @@ async function findTarget(options: TargetOptions): Promise<Target> {
 }
 
 /**
- * Runs a function with a client of the dbwriters that options name, and closes it.
- * @param run also gets the reference to the secrets of nodes; empty when no option names it.
+ * Calls `run` with a dbwriter client, then closes the client.
+ * @param run also receives the reference to the node secrets, or an empty string if none is configured.
  */
 export async function withDbwriters<Answer>(
   options: TargetOptions,

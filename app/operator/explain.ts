@@ -1,6 +1,6 @@
-/** An error as an operator reads it. */
+/** Formats errors for CLI output. */
 
-/** An error's message and those of its causes: an operator needs the last one most. */
+/** Joins the messages of an error and its causes, because the root cause is usually the most useful. */
 export function explain(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if (error.cause === undefined) return error.message;

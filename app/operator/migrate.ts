@@ -1,4 +1,4 @@
-/** `picl-idp migrate`: brings a store to this release's schema. */
+/** `picl-idp migrate`: migrates a database to this release's schema. */
 
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
@@ -13,30 +13,30 @@ interface MigrateOptions {
 
 export function migrateCommand(): Command {
   return new Command('migrate')
-    .description('Runs the schema migrations that a store lacks. Stop its dbwriter first.')
-    .addOption(new Option('--store <kind>', 'which store').choices(['sqlite']).makeOptionMandatory())
-    .requiredOption('--file <path>', 'file of the embedded store')
+    .description("Runs a store's pending schema migrations. Stop its dbwriter first.")
+    .addOption(new Option('--store <kind>', 'database type').choices(['sqlite']).makeOptionMandatory())
+    .requiredOption('--file <path>', 'SQLite database file')
     .option('--dry-run', 'only print what would run', false)
-    .option('--json', 'answer for programs', false)
+    .option('--json', 'print JSON', false)
     .action(runMigrate);
 }
 
 async function runMigrate(options: MigrateOptions): Promise<void> {
-  // Loaded only when run, so that the help of all commands comes at once.
+  // Imported lazily to keep `--help` fast.
   const [{ lockForWriting, openSqlite }, { migrateToLatest, pendingMigrations }] = await Promise.all([
     import('../storage/sql/dialect/sqlite.ts'),
     import('../storage/sql/migrate.ts'),
   ]);
   const { file, dryRun } = options;
   if (dryRun) {
-    // A file that does not exist lacks every migration, and a dry run must not create it.
+    // A dry run must not create a missing file, so use an empty in-memory database instead.
     const { database, close } = openSqlite(existsSync(file) ? { file, readOnly: true } : NO_STORE);
     await pendingMigrations(database)
       .then((steps) => printSteps(steps, options))
       .finally(close);
     return;
   }
-  // A new database is readable by its owner alone, as when the box creates it.
+  // Make a new database private to its owner, as the box does.
   process.umask(0o077);
   const unlock = lockForWriting(file);
   try {

@@ -1,4 +1,4 @@
-/** The file in which a box writes its addresses for operators' commands on the same machine. */
+/** Schema of `operators.json`, in which a box publishes its connection details for local operator commands. */
 
 import * as z from 'zod';
 
@@ -8,9 +8,9 @@ export const OPERATORS_FILE = 'operators.json';
 export const operatorsFileSchema = z.strictObject({
   /** The public URL. */
   accountsUrl: z.string(),
-  /** PEM file of a certificate that no public authority signed, and of its authority; unset without such a certificate. */
+  /** PEM file with the box's self-issued certificate and its CA. Unset if the box has none. */
   certificateFile: z.string().optional(),
-  /** The URL in the dbwriters' own settings: the signature of each call covers host and port. */
+  /** Must match the dbwriters' configured URL, because request signatures cover the host and port. */
   dbwriterUrl: z.string(),
   /** References to secrets: `file:` or `secretsmanager:`. */
   operatorSecret: z.string(),

@@ -4,24 +4,24 @@ import { InvalidArgumentError, Option } from 'commander';
 import { isHostName, withoutBrackets } from '../platform/addresses.ts';
 
 export function jsonOption(): Option {
-  return new Option('--json', 'answer for programs').default(false);
+  return new Option('--json', 'print JSON').default(false);
 }
 
-/** Reads a whole number from 1 to `max`. */
+/** Returns a parser for an integer from 1 to `max`. */
 export function wholeUpTo(max: number): (text: string) => number {
   return (text) => {
     if (/^[1-9]\d*$/.test(text) && Number(text) <= max) return Number(text);
-    throw new InvalidArgumentError(`allowed: a whole number from 1 to ${max}.`);
+    throw new InvalidArgumentError(`allowed: an integer from 1 to ${max}.`);
   };
 }
 
-/** Reads the URL of a service, which may have a path; query and fragment are left out. */
+/** Parses a service URL. Keeps the path and drops the query and fragment. */
 export function serviceUrlOf(text: string): string {
   const origin = originOf(text);
   return origin + new URL(text).pathname.replace(/\/+$/, '');
 }
 
-/** Reads the origin of a URL. */
+/** Parses a URL and returns its origin. */
 export function originOf(text: string): string {
   const url = URL.parse(text);
   if (url === null || !/^https?:$/.test(url.protocol)) throw new InvalidArgumentError('allowed: an http or https URL');
@@ -33,7 +33,7 @@ export interface Endpoint {
   readonly port: number;
 }
 
-/** Reads `HOST:PORT`. */
+/** Parses `HOST:PORT`. */
 export function readEndpoint(text: string): Endpoint {
   const [, named, port] = /^(\[.*\]|[^:]+):(\d{1,5})$/.exec(text) ?? [];
   const host = named && withoutBrackets(named);
@@ -43,7 +43,7 @@ export function readEndpoint(text: string): Endpoint {
   return { host, port: Number(port) };
 }
 
-/** A line on a terminal that shows the progress of long work; prints nothing without a terminal. */
+/** Creates a progress line on stderr. It prints nothing with `--json` or without a terminal. */
 export function progressLine({ json }: { readonly json: boolean }): {
   readonly isSeen: boolean;
   print(text: string): void;
@@ -57,10 +57,10 @@ export function progressLine({ json }: { readonly json: boolean }): {
   };
 }
 
-/** Where a command prints: a console. */
+/** The console to which a command prints. */
 export type Output = Pick<Console, 'log' | 'error'>;
 
 /** Exit code of a command that succeeded. */
 export const EXIT_OK = 0;
-/** Code of a process that found or left a fault. */
+/** Exit code of a command that failed or found a problem. */
 export const EXIT_FAULT = 1;

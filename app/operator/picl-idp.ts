@@ -1,5 +1,8 @@
 #!/usr/bin/env node
-/** `picl-idp` as a release has it: the commands that are useful beside a service. A checkout and the installed package have `operator/picl-idp.ts`. */
+/**
+ * Entry point of the `picl-idp` CLI in a release, with only the commands for operating a service. A checkout and the
+ * installed package use `operator/picl-idp.ts`.
+ */
 
 import { Command } from 'commander';
 import { logsCommand } from '../log-search/command.ts';
@@ -12,18 +15,18 @@ const ELSEWHERE = ['cluster', 'ring', 'region', 'doctor', 'cost'];
 
 function elsewhere(name: string): Command {
   return new Command(name)
-    .description('(in a checkout, or where the package is installed)')
+    .description('(requires a checkout or the installed package)')
     .helpOption(false)
     .allowUnknownOption()
     .allowExcessArguments()
     .action(() => {
       throw new Error(
-        `${name}: a release has no environments; call it in a checkout, or where the package is installed`,
+        `${name}: a release has no environments; run this command from a checkout or the installed package`,
       );
     });
 }
 
-await runCommandLine('Operates the service on this machine: its keys and schema, storage nodes and their users.', [
+await runCommandLine('Operates the service on this host: keys, schema, storage nodes and users.', [
   ...serviceCommands(keysCommand(), logsCommand()),
   ...ELSEWHERE.map(elsewhere),
 ]);

@@ -1,4 +1,4 @@
-/** `picl-idp start`: what `npm start` does, from any folder. */
+/** `picl-idp start`: the equivalent of `npm start`, usable from any folder. */
 
 import { Command } from 'commander';
 
@@ -7,7 +7,7 @@ const PROGRAM = import.meta.url.endsWith('.ts') ? '../../tools/start.ts' : './bo
 
 export function startCommand(): Command {
   return new Command('start')
-    .description('Runs the whole service on this machine, as npm start does; start --help lists its options.')
+    .description('Runs all services on this host, like npm start. See start --help for options.')
     .helpOption(false)
     .allowUnknownOption()
     .allowExcessArguments()

@@ -1,4 +1,4 @@
-/** Addresses of machines: their forms, and who can reach them. */
+/** Helpers for parsing and classifying IP addresses and host names. */
 
 import { BlockList, isIP, isIPv6, SocketAddress } from 'node:net';
 
@@ -18,12 +18,12 @@ for (const [address, prefix] of [
 ] as const)
   PRIVATE.addSubnet(address, prefix, address.includes(':') ? 'ipv6' : 'ipv4');
 
-/** A host without the brackets that URLs have around IPv6 addresses. */
+/** Strips the brackets that surround an IPv6 address in a URL. */
 export function withoutBrackets(host: string): string {
   return host.replace(/^\[(.*)\]$/, '$1');
 }
 
-/** Whether a text is an IP address or a host name, as DNS, hosts files and containers have them: names of containers may contain `_`. */
+/** Whether the text is an IP address or a host name. Underscores are allowed, because container names may have them. */
 export function isHostName(text: string): boolean {
   const isMistypedAddress = /^\d+(\.\d+){3}$/.test(text);
   return isIP(text) !== 0 || (/^\w([\w.-]{0,252}\w)?$/.test(text) && !isMistypedAddress);
@@ -34,18 +34,19 @@ export function isPrivateAddress(address: string): boolean {
   return isIP(address) !== 0 && PRIVATE.check(address, isIPv6(address) ? 'ipv6' : 'ipv4');
 }
 
-/** Prefixes by which networks with IPv6 alone reach IPv4 (NAT64). @see RFC 6052 */
+/** The well-known NAT64 prefix. @see RFC 6052 */
 const TRANSLATED = new BlockList();
 TRANSLATED.addSubnet('64:ff9b::', 96, 'ipv6');
 
 /**
- * The key by which limits distinguish clients. IPv4: the address. IPv6: the first 64 bits, since one home has all addresses below them; but the whole
- * address in private networks and behind NAT64, where each is another machine. Any other text, such as an earlier result, is returned unchanged.
+ * Returns the rate limit key for a client address. An IPv4 address is used as is. An IPv6 address is reduced to its /64
+ * prefix, because one household controls the whole prefix. Private and NAT64 addresses are not reduced, because each is
+ * a separate host. Any other text, such as an earlier result, is returned unchanged.
  */
 export function clientNetwork(address: string): string {
-  // Most addresses are IPv4, and the test for IPv6 is a large regular expression.
+  // Fast path: most addresses are IPv4, and `isIPv6` runs a large regular expression.
   if (!address.includes(':') || !isIPv6(address)) return address;
-  // The platform's own spelling, which has dots in an IPv4 address within an IPv6 one.
+  // Canonicalize. An IPv4-mapped address comes out in dotted notation.
   const spelt = new SocketAddress({ address: address.replace(/%.*$/, ''), family: 'ipv6' }).address;
   if (spelt.startsWith('::ffff:') && spelt.includes('.')) return spelt.slice('::ffff:'.length);
   if (isPrivateAddress(spelt) || TRANSLATED.check(spelt, 'ipv6')) return spelt;
@@ -54,12 +55,12 @@ export function clientNetwork(address: string): string {
   return `${[...before, ...zeros, ...after].slice(0, 4).join(':')}::/64`;
 }
 
-/** Whether only this machine can connect to a server that listens on this address. */
+/** Whether a listen address accepts only local connections. */
 export function isLoopback(listenHost: string): boolean {
   return LOOPBACK.test(listenHost);
 }
 
-/** The host, as written in URLs, by which this machine reaches a server on the given listen address, which may be a wildcard. */
+/** Returns the URL host for connecting locally to a server with this listen address, which may be a wildcard. */
 export function hostOnThisMachine(listenHost: string): string {
   const host = new URL(`http://${isIPv6(listenHost) ? `[${listenHost}]` : listenHost}`).hostname;
   // A server that listens on all IPv6 addresses can also be reached by IPv4.

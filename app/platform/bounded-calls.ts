@@ -1,4 +1,4 @@
-/** Limits calls that are costly, slow or may never return: callers share one call, and wait for a limited time. */
+/** Timeouts and request coalescing for calls that are expensive, slow or may hang. */
 
 /** The call did not return in time. */
 class AskTimedOut extends Error {
@@ -6,8 +6,8 @@ class AskTimedOut extends Error {
 }
 
 /**
- * Wraps a function so that callers within `everyMs` share one result, or one failure, and none waits longer than `timeoutMs`.
- * A call that never settles is not repeated before its time is up.
+ * Caches a function's result or error for `everyMs`. Callers wait at most `timeoutMs`, and a pending call is not
+ * repeated until it times out.
  */
 export function once<Answer>(
   { everyMs, timeoutMs, now }: { everyMs: number; timeoutMs: number; now: () => number },
@@ -23,7 +23,7 @@ export function once<Answer>(
       answer = withTimeout(ask(), timeoutMs).finally(() => {
         settled = true;
       });
-      // Every caller handles the failure; this keeps a failure that nobody awaits from ending the process.
+      // Prevent an unhandled rejection. Callers still receive the error.
       answer.catch(() => undefined);
     }
     return answer;
@@ -31,8 +31,8 @@ export function once<Answer>(
 }
 
 /**
- * Wraps a function so that only one call runs at a time, and nobody waits longer than `timeoutMs`. Callers meanwhile wait
- * for the same call: a disk that hangs blocks one thread of this process, and never a second.
+ * Coalesces concurrent callers onto one call, and lets each wait at most `timeoutMs`. No new call starts until the
+ * previous one settles, so a hung disk blocks at most one thread.
  */
 export function oneAtATime<Answer>(timeoutMs: number, ask: () => Promise<Answer>): () => Promise<Answer> {
   let open: Promise<Answer> | undefined;
@@ -44,11 +44,11 @@ export function oneAtATime<Answer>(timeoutMs: number, ask: () => Promise<Answer>
   };
 }
 
-/** Rejects with AskTimedOut when `promise` has not settled in time. */
+/** Rejects with AskTimedOut if `promise` does not settle in time. */
 export function withTimeout<Value>(promise: Promise<Value>, timeoutMs: number): Promise<Value> {
-  // One promise: Promise.race and finally would add five, for every read from Cassandra.
+  // This allocates one promise. Promise.race and finally would add five to every Cassandra read.
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new AskTimedOut(`no answer within ${timeoutMs} ms`)), timeoutMs);
+    const timer = setTimeout(() => reject(new AskTimedOut(`no response within ${timeoutMs} ms`)), timeoutMs);
     promise.then(
       (value) => {
         clearTimeout(timer);

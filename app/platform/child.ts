@@ -1,4 +1,4 @@
-/** Child processes: started, restarted whenever they end or fail to start, and stopped. */
+/** Supervises a child process: restarts it with backoff when it exits or fails to spawn. */
 
 import type { ChildProcess } from 'node:child_process';
 import { figures } from './figures.ts';
@@ -6,15 +6,15 @@ import type { Log } from './log.ts';
 import type { LogFields } from './log-fields.ts';
 import { createRestartBackoff } from './restart-backoff.ts';
 
-/** A role may take 30 s to stop; it is killed a little later. */
+/** A role may take 30 s to shut down, and gets SIGKILL shortly afterwards. */
 const STOP_MS_MAX = 32_000;
 
 export interface Child {
   readonly name: string;
   pid(): number | undefined;
-  /** Announces that the process will end: that is then no crash. */
+  /** Marks the next exit as expected, so that the process is not restarted. */
   expectEnd(): void;
-  /** Resolves when the process has ended. */
+  /** Stops the process and waits for it to exit. */
   stop(): Promise<void>;
 }
 
@@ -22,15 +22,15 @@ interface ChildOptions {
   readonly name: string;
   readonly start: () => ChildProcess;
   readonly log: Log;
-  /** Whether a restart is useless after this exit code. @default never */
+  /** Whether this exit code is fatal, so that a restart would not help. @default never */
   readonly isHopeless?: (exitCode: number | null) => boolean;
-  /** Called once, when a restart is useless. */
+  /** Called once after a fatal exit. */
   readonly onHopeless?: () => void;
-  /** How long it may take to stop. @default 32,000: a role may take 30 s */
+  /** Time between SIGTERM and SIGKILL. @default 32,000 */
   readonly stopMsMax?: number;
 }
 
-/** Starts a process, and restarts it whenever it ends, until it is stopped. */
+/** Starts a process and restarts it after every exit until `stop` is called. */
 export function startChild(options: ChildOptions): Child {
   const { name, start, log, isHopeless, onHopeless, stopMsMax } = options;
   let child: ChildProcess | undefined;
@@ -48,11 +48,11 @@ export function startChild(options: ChildOptions): Child {
       log.warn({ process: name, ...what, restartMs }, message);
       setTimeout(startAgain, restartMs);
     };
-    const started = attempt(start, (err) => later({ err }, 'a process cannot be started, and is tried again'));
+    const started = attempt(start, (err) => later({ err }, 'failed to spawn a process; retrying'));
     child = started;
     started?.on('exit', (code, signal) => {
       if (!stopping && isHopeless?.(code) === true) onHopeless?.();
-      else later({ exitCode: code, signal }, 'a process ended and is started again');
+      else later({ exitCode: code, signal }, 'a process ended and will be restarted');
     });
   };
   startAgain();
@@ -65,14 +65,16 @@ export function startChild(options: ChildOptions): Child {
     },
     stop: async () => {
       stopping = true;
-      // A second signal would interrupt the work that the process finishes after the first one.
+      // Signal only once, because a second signal would abort the graceful shutdown.
       stopped ??= child && endProcess(child, stopMsMax);
       await stopped;
     },
   };
 }
 
-/** Ends a process, if it runs, and waits until it has ended. */
+/**
+ * Sends SIGTERM, then SIGKILL after the timeout, and waits for the exit. Does nothing if the process is not running.
+ */
 export async function endProcess(running: ChildProcess, stopMsMax = STOP_MS_MAX): Promise<void> {
   if (running.pid === undefined || running.exitCode !== null || running.signalCode !== null) return;
   const ended = new Promise((resolve) => running.once('exit', resolve));
@@ -82,11 +84,11 @@ export async function endProcess(running: ChildProcess, stopMsMax = STOP_MS_MAX)
   clearTimeout(timer);
 }
 
-/** Starts a process. @param fail is called once if the process cannot be started */
+/** Spawns a process. @param fail called once if spawning fails */
 export function attempt(start: () => ChildProcess, fail: (error: unknown) => void): ChildProcess | undefined {
   try {
     const child = start();
-    // Once a process runs, this event only means that a message or signal did not arrive.
+    // After a successful spawn, `error` only means that a message or signal was not delivered.
     child.once('error', (error) => child.pid === undefined && fail(error)).on('error', () => undefined);
     return child;
   } catch (error) {

@@ -1,4 +1,4 @@
-/** Reads the settings of a role: one schema, one prefix, and every fault in one error. */
+/** Validates a role's environment variables against its schema, and defines the setting types that roles share. */
 
 import { isIP, isIPv4 } from 'node:net';
 import * as z from 'zod';
@@ -7,7 +7,7 @@ import { parseTypedJson } from './typed-json.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Settings that are missing, wrong or unknown. The message has one line a fault. */
+/** Some settings are missing, invalid or unknown. The message has one line per error. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
   readonly faults: readonly string[];
@@ -17,22 +17,22 @@ export class ConfigError extends Error {
   }
 }
 
-/** Settings whose value is never repeated in a fault: a mistyped secret must not appear in a log. */
+/** Settings whose values are omitted from error messages, so that a mistyped secret is not logged. */
 const SENSITIVE_NAME = /_(SECRET|PASSWORD|KEY)(_|$)/;
 
 /** JSON with a secret in it, such as an OAuth client that was copied from another server. */
 const SENSITIVE_VALUE = /^\s*[[{].*(secret|password)/is;
 
-/** `USER:PASSWORD@`, which people write into URLs of all kinds. */
+/** Matches the password in a URL's `USER:PASSWORD@`. */
 const LOGIN_IN_URL = /:\S*@/;
 
 const TYPO_DISTANCE_MAX = 3;
 
 /**
- * Reads the settings of one role from the variables that begin with its prefix.
- * @param prefix for example `DBWRITER_`; variables that do not begin with it are not looked at.
- * @returns the settings under their variables' names, frozen.
- * @throws ConfigError that names every fault: variable, what it got, what is allowed.
+ * Reads a role's settings from environment variables.
+ * @param prefix for example `DBWRITER_`. Variables without this prefix are ignored.
+ * @returns a frozen object keyed by variable name.
+ * @throws ConfigError that lists every invalid variable with its received and allowed values.
  */
 export function readConfig<Settings extends z.ZodType>(
   prefix: string,
@@ -43,7 +43,7 @@ export function readConfig<Settings extends z.ZodType>(
     ([name, value]) => name.startsWith(prefix) && value !== undefined && value !== '',
   );
   const known = settingNames(settings);
-  // Unknown settings are reported apart, so that a misspelt name does not keep the rules between settings from being checked.
+  // Report unknown names separately, so that a typo does not suppress the cross-field checks.
   const misspelt = own.map(([name]) => name).filter((name) => !known.includes(name));
   const named = Object.fromEntries(own.filter(([name]) => known.includes(name)));
   const parsed = settings.safeParse(named);
@@ -99,12 +99,12 @@ function editDistance(left: string, right: string): number {
   return row[right.length] ?? 0;
 }
 
-/** A setting whose text `accept` validates; `allowed` is quoted in a fault. */
+/** A string setting validated by `accept`. `allowed` describes the valid values in error messages. */
 export function text(allowed: string, accept: (value: string) => boolean) {
   return z.string({ error: allowed }).refine(accept, { error: allowed });
 }
 
-/** A whole number within bounds, both included. */
+/** An integer setting with inclusive bounds. */
 export function integerFrom(min: number, max: number) {
   const allowed = `a whole number from ${min} to ${max}`;
   return text(allowed, (value) => /^\d{1,15}$/.test(value) && Number(value) >= min && Number(value) <= max).transform(
@@ -166,7 +166,7 @@ export const addressRanges = z
     issues.push({ code: 'custom', input: value, message: `${ADDRESS_RANGES}${detail}`, continue: true });
   });
 
-/** JSON that a user typed, normalized for a further schema. A syntax error gives its position. */
+/** User-entered JSON, normalized for piping into another schema. Syntax errors include the position. */
 export const typedJson = z.string().transform((value, { issues }) => {
   try {
     return JSON.stringify(parseTypedJson(value));
@@ -176,8 +176,8 @@ export const typedJson = z.string().transform((value, { issues }) => {
   }
 });
 
-/** An http or https URL without query and without a slash at its end. */
-export const httpUrl = text('an http or https URL without query and without a slash at its end', (value) => {
+/** An http or https URL with no query and no trailing slash. */
+export const httpUrl = text('an http or https URL without a query or trailing slash', (value) => {
   const url = URL.parse(value);
   return url !== null && /^https?:$/.test(url.protocol) && !/[?#@]/.test(value) && !value.endsWith('/');
 });
@@ -187,80 +187,83 @@ export const sesConfigurationSet = text(
   (value) => /^[\w-]{1,64}$/.test(value),
 );
 
-/** A region of AWS, or any name for the region of a test or a single machine. */
+/** An AWS region, or an arbitrary region name for tests and the box. */
 export const regionName = text('a region, for example us-east-1', (value) => /^[a-z0-9-]{1,32}$/.test(value));
 
-/** An e-mail address alone, without a display name. */
-export const mailAddress = text('an e-mail address', (value) => /^[^\s@<>]{1,64}@[a-zA-Z0-9.-]{1,190}$/.test(value));
+/** An email address without a display name. */
+export const mailAddress = text('an email address', (value) => /^[^\s@<>]{1,64}@[a-zA-Z0-9.-]{1,190}$/.test(value));
 
 export const absolutePath = text('an absolute path', (value) => value.startsWith('/'));
 
-/** Reference to a secret: a file that only its owner can read, or a secret of AWS Secrets Manager. */
+/** A reference to a private file or an AWS Secrets Manager secret. */
 export const secretReference = text('file:/ABSOLUTE/PATH or secretsmanager:NAME', (value) =>
   /^(file:\/.+|secretsmanager:[\w/+=.@:-]{1,512})$/.test(value),
 );
 
 export const logLevel = oneOf('debug', 'info', 'warn', 'error').default('info');
 
-/** Whether a service that clients sign up with runs for them, or for tests. */
+/** Whether a public service runs in production or development mode. */
 export const developmentOrProduction = oneOf('development', 'production')
   .default('production')
-  .describe('development accepts what only test suites ask for, so nobody gets it unasked');
+  .describe('development enables test-only features, so it must be set explicitly');
 
-/** What every service is given for its own socket and its end. */
+/** Listener, logging and shutdown settings common to all services. */
 const SERVICE = {
-  LISTEN_HOST: hostname.default('127.0.0.1').describe('other machines reach a service only where somebody says so'),
+  LISTEN_HOST: hostname
+    .default('127.0.0.1')
+    .describe('listen address; loopback by default, so remote access must be enabled explicitly'),
   PORT: port.describe('TCP port that the load balancer forwards to; 0 picks a free one'),
   TLS_CERTIFICATE_FILE: absolutePath.optional(),
   TLS_PRIVATE_KEY_FILE: absolutePath.optional(),
   LOG_LEVEL: logLevel,
   DRAIN_MS: integerFrom(0, 20_000)
     .default(2000)
-    .describe('how long callers are sent elsewhere before a stop: until the load balancer has noticed'),
+    .describe('how long to drain connections before shutdown, so that the load balancer can react'),
 } as const;
 
-/** The settings that all services have, to be spread into the schema of each, whose check must call `checkTlsFiles`. */
+/** Returns the common settings to spread into a service's schema. The schema must also call `checkTlsFiles`. */
 export function serviceSettings<Role extends string>(role: Role) {
   return withRole(role, SERVICE);
 }
 
-/** Adds the role's prefix to the names of settings. */
+/** Prefixes each setting name with the role. */
 export function withRole<Role extends string, Settings extends z.core.$ZodShape>(role: Role, settings: Settings) {
   return Object.fromEntries(Object.entries(settings).map(([name, setting]) => [`${role}_${name}`, setting])) as {
     [Name in keyof Settings & string as `${Role}_${Name}`]: Settings[Name];
   };
 }
 
-/** What a service is given that calls others of ours. */
+/** Settings for a service that calls other internal services. */
 const CALLS = {
   AUTHORITY_FILE: absolutePath
     .optional()
-    .describe('PEM of the authority of the internal balancers, where it is not a public one'),
+    .describe('PEM file of the CA of the internal load balancers, if it is not a public CA'),
   CALLS_MAX: integerFrom(1, 10_000)
     .default(256)
-    .describe('calls of one process in flight to each service before the answer is 503'),
+    .describe('maximum in-flight calls per process to each service; further requests get 503'),
   CALL_MS_MAX: integerFrom(100, 30_000)
     .default(2500)
     .describe(
-      'a service that did not answer by then is gone: above the 2 s after which a dbwriter gives the ring up, whose answer must arrive',
+      "call timeout; keep it above the dbwriter's 2 s Cassandra timeout, so that the dbwriter's response still arrives",
     ),
 } as const;
 
-/** The settings of a service that calls others, to be spread into its schema. */
+/** Returns the settings for internal calls, to spread into a service's schema. */
 export function callSettings<Role extends string>(role: Role) {
   return withRole(role, CALLS);
 }
 
-/** Reports a setting that another one rules out, or asks for: its name, and what is allowed. */
+/** Reports a cross-field validation error, given the setting's name and its allowed values. */
 export type Need = (name: string, message: string) => void;
 
-/** For the check of a schema, which is given what it checks and the list of faults. */
+/** Creates the error reporter for a schema's `check` callback. */
 export function needOf({ value, issues }: z.core.ParsePayload): Need {
   return (name, message) => issues.push({ code: 'custom', input: value, path: [name], message });
 }
 
-/** Holds a role to both files of TLS, or none: a certificate is of no use without its key. */
+/** Checks that the TLS certificate and private key are either both set or both unset. */
 export function checkTlsFiles(role: string, settings: Readonly<Record<string, unknown>>, need: Need): void {
   const [certificate, key] = [`${role}_TLS_CERTIFICATE_FILE`, `${role}_TLS_PRIVATE_KEY_FILE`];
-  if ((settings[certificate] === undefined) !== (settings[key] === undefined)) need(certificate, `goes with ${key}`);
+  if ((settings[certificate] === undefined) !== (settings[key] === undefined))
+    need(certificate, `must be set together with ${key}`);
 }

@@ -1,4 +1,4 @@
-/** Resolves host names that strangers choose, without the thread pool. */
+/** Resolves untrusted host names without using the libuv thread pool. */
 
 import { Resolver } from 'node:dns/promises';
 import type { LookupFunction } from 'node:net';
@@ -7,8 +7,8 @@ const TRY_MS_MAX = 2000;
 const TRIES_MAX = 2;
 
 /**
- * A replacement for `dns.lookup` that only asks DNS, and ignores `/etc/hosts`. `dns.lookup` runs on two threads that the whole process
- * shares, so two names whose servers never respond would delay every new connection.
+ * A replacement for `dns.lookup` that only queries DNS and ignores `/etc/hosts`. `dns.lookup` runs on two threads that
+ * the whole process shares, so two names with unresponsive servers would delay every new connection.
  */
 export function createDnsLookup(
   resolver: { resolve4(name: string): Promise<string[]>; resolve6(name: string): Promise<string[]> } = new Resolver({

@@ -1,4 +1,6 @@
-/** Stops a server without failing a request: clients are asked to reconnect elsewhere before any connection is closed. */
+/**
+ * Graceful HTTP server shutdown. Clients are told to reconnect before any connection is closed, so no request fails.
+ */
 
 import cluster from 'node:cluster';
 import type { Socket } from 'node:net';
@@ -7,11 +9,11 @@ import type { FastifyInstance } from 'fastify';
 
 declare module 'fastify' {
   interface FastifyInstance {
-    /** True from the first moment of the stop, for the health checks of load balancers. */
+    /** Whether shutdown has started. Used by the load balancer health check. */
     isDraining(): boolean;
     /**
-     * Answers with `connection: close` for a while, then closes idle connections, and waits for requests in flight. Returns 7 s after the
-     * drain at the latest, and closes connections that are left by then.
+     * Responds with `connection: close` during the drain period, then closes idle connections and waits for in-flight
+     * requests. Destroys any remaining connections and resolves at most 7 s after the drain period.
      */
     drainAndClose(): Promise<void>;
   }
@@ -19,30 +21,33 @@ declare module 'fastify' {
 
 const POLL_EVERY_MS = 25;
 /**
- * A connection without any request yet, such as one that a browser opens in advance, is not idle to Node, which would never close it. It may
- * still bring its first request for this long after the server has stopped listening.
+ * Grace period for connections that have not sent a request yet, such as browser preconnects. Node does not consider
+ * them idle and would never close them.
  */
 const FIRST_REQUEST_MS_MAX = 1000;
-/** How long requests in flight may take to end. The longest drain (20 s) and this are less than the 30 s that a stop may take. */
+/**
+ * Grace period for in-flight requests. Together with the longest drain (20 s), it fits within the 30 s shutdown
+ * timeout.
+ */
 const IN_FLIGHT_MS_MAX = 6000;
-/** A primary that has not answered by then is not waited for. */
+/** How long a worker waits for the cluster primary to acknowledge its disconnect. */
 const LEAVE_MS_MAX = 1000;
 
 /**
- * Prepares a server for a graceful stop. To be called before the server listens.
- * @param drainMs how long clients are asked to close their connections, before idle ones are closed: longer than a busy client's pause
- * between two requests, so that no request is on its way to a connection that we close.
+ * Adds graceful shutdown to a server. Call this before `listen`.
+ * @param drainMs how long to send `connection: close` before closing idle connections. It should exceed a busy client's
+ * gap between requests, so that no request is in transit when its connection closes.
  */
 export function prepareDraining(app: FastifyInstance, { drainMs }: { drainMs: number }): void {
   let draining = false;
   const open = openSockets(app, 'connection');
-  // Connections without a request yet. Over TLS, a request's socket is the one that the handshake made of the connection's.
+  // Connections without a request yet. With TLS, requests arrive on the TLS socket rather than the TCP socket.
   const silent = openSockets(app, app.server instanceof TlsServer ? 'secureConnection' : 'connection');
   app.addHook('onRequest', (request, _reply, done) => {
     silent.delete(request.raw.socket);
     done();
   });
-  // Set with the answer, not with the request: otherwise a request that was in flight when the stop began would keep its connection.
+  // Set the header when responding, so that it also covers requests that were in flight when shutdown began.
   app.addHook('onSend', (_request, reply, _payload, done) => {
     if (draining) reply.raw.setHeader('connection', 'close');
     done();
@@ -62,7 +67,7 @@ export function prepareDraining(app: FastifyInstance, { drainMs }: { drainMs: nu
   });
 }
 
-/** The set of open sockets of a server, which an event of the server adds. */
+/** Tracks the open sockets that the server emits with the given event. */
 function openSockets({ server }: FastifyInstance, event: 'connection' | 'secureConnection'): Set<Socket> {
   const open = new Set<Socket>();
   server.on(event, (socket: Socket) => {
@@ -73,8 +78,8 @@ function openSockets({ server }: FastifyInstance, event: 'connection' | 'secureC
 }
 
 /**
- * Waits until the primary, if there is one, knows that this process takes no more connections. Those that it has passed on meanwhile are
- * returned to it for another worker; they would hang for ever if this process ended before it read about them.
+ * Disconnects a worker from the cluster primary and waits for the acknowledgment. Connections handed over in the
+ * meantime go back to the primary. They would hang forever if this process exited before reading them.
  */
 async function leaveCluster(): Promise<void> {
   const { worker } = cluster;
@@ -93,7 +98,7 @@ function destroyAll(sockets: ReadonlySet<Socket>): void {
   for (const socket of sockets) socket.destroy();
 }
 
-/** Waits until every client has closed its connection, but no longer than the drain lasts. */
+/** Waits until all clients have closed their connections, for at most `drainMs`. */
 async function connectionsClosed({ server }: FastifyInstance, drainMs: number): Promise<void> {
   const endsAt = Date.now() + drainMs;
   while (Date.now() < endsAt) {

@@ -1,4 +1,4 @@
-/** Runs work on many items, a bounded number of them at once. */
+/** Runs an async function for each item, with at most `atOnce` calls in flight. */
 
 export async function eachOf<Item>(
   items: Iterable<Item> | AsyncIterable<Item>,

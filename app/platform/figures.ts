@@ -1,23 +1,28 @@
-/** What a process counts and measures, for alarms and dashboards: one log line a minute, and none when nothing happened. */
+/**
+ * In-process metrics for alarms and dashboards. They are logged as one line per minute, unless there was no activity.
+ */
 
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import type { Log } from './log.ts';
 
 const LOG_EVERY_MS = 60_000;
-/** What takes longer counts as this long. */
+/** Longer durations are clamped to this value. */
 const MS_MAX = 600_000;
 const PERCENTILES = [50, 95, 99];
 
 export type Count = (name: string) => void;
 
-/** Names are constants of ours, never a client's text, so there are few of them. */
+/** Metric names must be constants, never client input, to keep their cardinality low. */
 export interface Figures {
   readonly count: Count;
-  /** Adds one duration; told are the number of durations (`NAME.count`), and `NAME.p50`, `.p95`, `.p99` and `.max` in ms. */
+  /** Records a duration. It is reported as `NAME.count`, and as `NAME.p50`, `.p95`, `.p99` and `.max` in ms. */
   measure(name: string, ms: number): void;
-  /** Asks for a value once a minute, such as the length of a queue; values of one name are added. @returns the function that ends it */
+  /**
+   * Registers a gauge, such as a queue length, that is sampled once a minute. Gauges with the same name are summed.
+   * @returns a function that unregisters the gauge
+   */
   gauge(name: string, read: () => number): () => void;
-  /** @returns all figures since they were last taken, but those that are 0. */
+  /** Returns all nonzero metrics, and resets the counters and histograms. */
   take(): Readonly<Record<string, number>>;
 }
 
@@ -29,7 +34,7 @@ export function createFigures(): Figures {
   const durationsOf = (name: string) => {
     const known = durations.get(name);
     if (known !== undefined) return known;
-    // Two digits: a duration of 1,234 ms counts as 1,230 or so.
+    // Two significant digits: 1,234 ms is recorded as about 1,230.
     const fresh = createHistogram({ lowest: 1, highest: MS_MAX, figures: 2 });
     durations.set(name, fresh);
     return fresh;
@@ -62,10 +67,10 @@ export function createFigures(): Figures {
   };
 }
 
-/** Those of this process. */
+/** The process-wide metrics registry. */
 export const figures = createFigures();
 
-/** Logs figures once a minute. @returns the function that logs what is left, and ends it */
+/** Logs the metrics once a minute. @returns a function that flushes them and stops the timer */
 export function logFigures(log: Log, of = figures, everyMs = LOG_EVERY_MS): () => void {
   const tell = () => {
     const taken = of.take();

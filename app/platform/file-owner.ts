@@ -41,8 +41,9 @@ function isUnlinked(stats: Stats): boolean {
 }
 
 /**
- * Notes what a folder contains now.
- * @returns a function that hands everything created since to the folder's owner. It does nothing unless this process is root.
+ * Takes a snapshot of a folder's entries.
+ * @returns a function that chowns everything created since to the folder's owner. It does nothing unless this process
+ * is root.
  */
 export function trackNewFiles(folder: string): () => void {
   const owner = ownerOfFolder(folder);

@@ -1,4 +1,4 @@
-/** The HTTP agent for URLs that strangers choose: it reaches no private address, and limits the size of answers and each wait. */
+/** An HTTP agent for untrusted URLs. It blocks private addresses to prevent SSRF, and limits response size and time. */
 
 import { lookup as systemLookup } from 'node:dns';
 import { BlockList, isIP, type LookupFunction } from 'node:net';
@@ -11,7 +11,7 @@ export class AddressRefused extends Error {
   override readonly name = 'AddressRefused';
 }
 
-/** IANA's special-purpose registries for IPv4 and IPv6: what is not the public internet. */
+/** The non-public ranges from IANA's IPv4 and IPv6 special-purpose address registries. */
 const REFUSED_RANGES = [
   ['0.0.0.0', 8],
   ['10.0.0.0', 8],
@@ -38,14 +38,15 @@ const REFUSED_RANGES = [
   ['3fff::', 20],
 ] as const satisfies readonly (readonly [string, number])[];
 
-// Two lists: a single one would also check an IPv4 address against the IPv6 ranges, in its mapped form.
+// Use one list per family, because a combined list would also match IPv4 addresses against the IPv6 ranges in mapped
+// form.
 const refused = { ipv4: new BlockList(), ipv6: new BlockList() };
 for (const [address, prefix] of REFUSED_RANGES) {
   const family = address.includes(':') ? 'ipv6' : 'ipv4';
   refused[family].addSubnet(address, prefix, family);
 }
 
-/** Whether an address is on the public internet. Mapped and translated IPv4 addresses are refused with the rest of their ranges. */
+/** Whether an address is on the public internet. IPv4-mapped and NAT64 addresses never count as public. */
 export function isPublicAddress(address: string): boolean {
   const family = isIP(address);
   if (family === 0) return false;
@@ -63,8 +64,9 @@ interface GuardedAgentOptions {
 }
 
 /**
- * Makes an undici dispatcher that checks the address when it connects, so that a DNS answer cannot change between check and use.
- * It follows no redirect. Refusals reject with AddressRefused. The time limit is for each wait; callers limit the whole request.
+ * Creates an undici dispatcher that checks the address at connect time, which prevents DNS rebinding. It does not
+ * follow redirects. Blocked requests reject with AddressRefused. The timeout applies to each phase, so callers must set
+ * an overall deadline.
  */
 export function createGuardedAgent(options: GuardedAgentOptions): Dispatcher {
   const { connectionsMax, timeoutMs, answerBytesMax, allowPrivate } = options;
@@ -80,9 +82,9 @@ export function createGuardedAgent(options: GuardedAgentOptions): Dispatcher {
     connect: (target, callback) => {
       const hostname = withoutBrackets(target.hostname);
       if (!allowPrivate && target.protocol !== 'https:') {
-        callback(new AddressRefused('only https is called'), null);
+        callback(new AddressRefused('only https is allowed'), null);
       } else if (!allowPrivate && isIP(hostname) !== 0 && !isPublicAddress(hostname)) {
-        // A literal address is never looked up, so it is checked here.
+        // An IP literal bypasses the DNS lookup, so check it here.
         callback(new AddressRefused('the address is not public'), null);
       } else {
         connect(target, callback);
@@ -96,7 +98,7 @@ function guardedLookup(lookup: LookupFunction): LookupFunction {
     lookup(hostname, options, (error, address, family) => {
       const addresses = typeof address === 'string' ? [address] : (address ?? []).map((entry) => entry.address);
       if (error === null && !addresses.every(isPublicAddress)) {
-        callback(new AddressRefused('the name leads to an address that is not public'), []);
+        callback(new AddressRefused('the host name resolves to an address that is not public'), []);
         return;
       }
       callback(error, address, family);

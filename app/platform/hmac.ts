@@ -1,4 +1,7 @@
-/** HMAC-SHA256 and HKDF from one-shot hashes: for short texts, on which node:crypto's own functions spend most of their time preparing keys. */
+/**
+ * HMAC-SHA256 and HKDF built on one-shot hashes. For short inputs, node:crypto's versions spend most of their time on
+ * key setup.
+ */
 
 import { hash } from 'node:crypto';
 
@@ -6,10 +9,13 @@ const BLOCK_BYTES = 64;
 const DIGEST_BYTES = 32;
 const INNER_PAD = 0x36;
 const OUTER_PAD = 0x5c;
-/** The number of HKDF's first block. */
+/** The counter byte of HKDF's first output block. */
 const FIRST_BLOCK = '\u0001';
 
-/** A digest in Node's shared pool: one that node:crypto returns as a Buffer gets memory of its own, which costs twice the hash. */
+/**
+ * Returns the digest in a pooled Buffer. node:crypto would allocate a separate one, which costs twice as much as the
+ * hash.
+ */
 export function sha256(data: string | Uint8Array): Buffer {
   return Buffer.from(hash('sha256', data, 'binary'), 'binary');
 }
@@ -19,7 +25,7 @@ export function hmacSha256(key: Uint8Array, text: string | Uint8Array): Buffer {
   return sha256(outerInput(key, text));
 }
 
-/** {@link hmacSha256} as text, without a Buffer in between. */
+/** Like {@link hmacSha256}, but returns an encoded string without an intermediate Buffer. */
 export function hmacSha256Text(key: Uint8Array, text: string | Uint8Array, encoding: 'base64' | 'hex'): string {
   return hash('sha256', outerInput(key, text), encoding);
 }
@@ -40,7 +46,7 @@ function outerInput(key: Uint8Array, text: string | Uint8Array): Buffer {
   return outer;
 }
 
-/** Derives 32 bytes from a secret. All three arguments are used as text. @see RFC 5869 */
+/** Derives 32 bytes from a secret. All three inputs are encoded as UTF-8. @see RFC 5869 */
 export function hkdfSha256(secret: string, { salt, info }: { readonly salt: string; readonly info: string }): Buffer {
   return hmacSha256(hmacSha256(Buffer.from(salt), secret), info + FIRST_BLOCK);
 }

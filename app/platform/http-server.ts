@@ -1,4 +1,4 @@
-/** The HTTP server of every service, with limits on everything that a client decides, and with health checks. */
+/** The Fastify server that all services use, with size limits, timeouts and health check routes. */
 
 import { readFileSync } from 'node:fs';
 import { createServer as createPlainServer, type Server, type ServerResponse } from 'node:http';
@@ -12,33 +12,36 @@ import { measureRequests } from './request-figures.ts';
 import { identifyRequests } from './request-id.ts';
 import { type ReleaseVersion, versionText } from './version.ts';
 
-/** Longer than the 60 s after which an Application Load Balancer closes an idle connection, so that it never writes to one we closed. */
+/**
+ * Exceeds the Application Load Balancer's 60 s idle timeout, so the load balancer never reuses a connection that we
+ * closed.
+ */
 const KEEP_ALIVE_MS = 75_000;
-/** A whole request must arrive within this time, so that slow senders occupy no connection for ever. */
+/** Timeout for receiving a complete request, so that slow clients cannot hold connections indefinitely. */
 const REQUEST_MS_MAX = 30_000;
 const HEADERS_MS_MAX = 10_000;
-/** How often the two limits above are checked; Node's own 30 s would stretch them. */
+/** How often the two timeouts above are enforced. Node's default of 30 s would effectively extend them. */
 const LIMITS_CHECK_EVERY_MS = 5000;
 const HEADER_BYTES_MAX = 16_384;
-/** Longest path with query, where routes take parameters from the path. */
+/** Maximum length of a path parameter. */
 const PARAMETER_CHARACTERS_MAX = 512;
 const HEARTBEAT_MS_MAX = 5000;
 
 export interface HttpServerOptions {
   readonly bodyBytesMax: number;
-  /** How long a whole request may take to arrive. @default 30 s */
+  /** Timeout for receiving a complete request. @default 30 s */
   readonly requestMsMax?: number;
-  /** How long clients are asked to reconnect elsewhere before a stop. */
+  /** How long to drain connections before shutdown. */
   readonly drainMs: number;
-  /** PEM files. Without them the server speaks plain HTTP. */
+  /** PEM files. Without them the server uses plain HTTP. */
   readonly tls?: { readonly certificateFile: string; readonly keyFile: string } | undefined;
-  /** The answer to bytes that are not HTTP. */
+  /** The response to a malformed HTTP request. */
   readonly malformedAnswer?: { readonly headers: () => Record<string, string>; readonly body: string };
-  /** Answers a request whose path cannot be decoded, before any route or hook sees it. */
+  /** Handles a request whose path cannot be decoded. No route or hook runs for such a request. */
   readonly answerUnroutable?: (error: Error, request: FastifyRequest, reply: FastifyReply) => void;
 }
 
-/** Makes a server without routes. Errors of routes are the caller's to answer (`setErrorHandler`). */
+/** Creates a server without routes. The caller handles route errors with `setErrorHandler`. */
 export function createHttpServer({
   bodyBytesMax,
   requestMsMax = REQUEST_MS_MAX,
@@ -55,7 +58,7 @@ export function createHttpServer({
     maxHeaderSize: HEADER_BYTES_MAX,
   };
   const app = fastify({
-    // Fastify's own logger would log URLs, and URLs contain codes.
+    // Fastify's logger would log URLs, which can contain secret codes.
     logger: false,
     bodyLimit: bodyBytesMax,
     return503OnClosing: false,
@@ -87,7 +90,7 @@ export function parseJsonBody(text: string): unknown {
   try {
     return text === '' ? undefined : parseBoundedJson(text);
   } catch (error) {
-    // The parser's own message quotes the body.
+    // Do not pass on the parser's message, because it quotes the body.
     const [code, reason] =
       error instanceof JsonTooDeep ? ['JSON_TOO_DEEP', `: ${error.message}`] : ['INVALID_JSON', ''];
     throw Object.assign(new Error(`Invalid JSON in request body${reason}`), { statusCode: 400, code });
@@ -97,11 +100,11 @@ export function parseJsonBody(text: string): unknown {
 /** The port of a listening server. */
 export function listeningPort(app: FastifyInstance): number {
   const address = app.server.address();
-  if (address === null || typeof address === 'string') throw new RangeError('the server does not listen on a port');
+  if (address === null || typeof address === 'string') throw new RangeError('the server is not listening on a port');
   return address.port;
 }
 
-/** The TLS files of a service's settings, where it has them. */
+/** Builds the `tls` option from a service's settings. Returns undefined unless both files are set. */
 export function tlsFiles(certificateFile: string | undefined, keyFile: string | undefined): HttpServerOptions['tls'] {
   return certificateFile === undefined || keyFile === undefined ? undefined : { certificateFile, keyFile };
 }
@@ -126,12 +129,13 @@ function answerMalformed(
 }
 
 /**
- * Registers the health checks. `/__lbheartbeat__` touches nothing and fails only while the server drains; `/__heartbeat__` checks what
- * the service needs, at most once a second for all callers, and answers with the `publicReason` of an error that has one; `/__version__`
- * answers with the release, and so does `/` where the service has no page there.
- * @param pathPrefix the path of a public URL that has one: the checks answer below it too.
+ * Registers the health check routes:
+ * - `/__lbheartbeat__` checks no dependencies and fails only while the server drains.
+ * - `/__heartbeat__` checks dependencies at most once a second. A failure includes the error's `publicReason`, if any.
+ * - `/__version__` returns the release. So does `/`, unless the service has a page there.
+ * @param pathPrefix the path of the public URL. The routes are also registered under it.
  * @param hasRoot whether the service has its own page at `/`.
- * @param describe further members for the answer of `/__heartbeat__`. It also gets the error, if there is one, and logs it.
+ * @param describe returns extra fields for the `/__heartbeat__` response. It receives any error and must log it.
  */
 export function registerProbes(
   app: FastifyInstance,

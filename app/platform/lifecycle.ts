@@ -1,12 +1,12 @@
-/** The life of a service's process: start, stop on a signal, and an exit code that says why it ended. */
+/** Process lifecycle of a service: startup, graceful shutdown on signals, and exit codes. */
 
 import { ConfigError, type Environment } from './config.ts';
 import { logFigures } from './figures.ts';
 import { createLogger, type Log } from './log.ts';
 
-/** Load balancers wait as long before they forget a machine; work that is not done by then is cut off. */
+/** Matches the load balancers' deregistration delay. Unfinished work is aborted after this time. */
 const STOP_MS_MAX = 30_000;
-/** Settings are wrong: restarting will not help. `EX_CONFIG` of sysexits.h. */
+/** Exit code for invalid configuration, which a restart cannot fix. `EX_CONFIG` in sysexits.h. */
 export const EXIT_CONFIG = 78;
 
 export interface RunningService {
@@ -19,8 +19,8 @@ export interface ServiceContext {
 }
 
 /**
- * Runs a service until a signal or, if its parent opened an IPC channel, until the parent ends.
- * Exits with 0 after a graceful stop, 78 when settings are wrong, 1 after an unexpected error or when the stop took too long.
+ * Runs a service until it receives a signal or its parent's IPC channel closes. Exits with 0 after a graceful shutdown,
+ * 78 on invalid configuration, and 1 on an unexpected error or a shutdown timeout.
  */
 export async function runService({
   name,
@@ -37,7 +37,7 @@ export async function runService({
       process.stderr.write(`${name}: ${error.message}\n`);
       process.exit(EXIT_CONFIG);
     }
-    log.fatal({ err: error }, 'ended by an error that nothing handles');
+    log.fatal({ err: error }, 'exiting after an unhandled error');
     process.exit(1);
   };
   process.on('uncaughtException', fail);
@@ -74,17 +74,18 @@ function stopOnSignals(service: RunningService, log: Log): void {
     );
   };
   process.on('SIGTERM', () => stop('SIGTERM'));
-  // Ctrl-C reaches every process of a terminal at once; a parent that manages this process stops it itself, in the right order.
+  // Ctrl-C reaches the whole process group. Ignore it under a supervising parent, which stops its children in order.
   process.on('SIGINT', () => {
     if (process.send === undefined) stop('SIGINT');
   });
-  // When the parent was killed, exit at once: its successor needs the port, and acknowledged writes are stored.
+  // If the parent was killed, exit immediately to free the port for its successor. Acknowledged writes are already
+  // durable.
   process.on('disconnect', () => {
     if (!stopping) process.exit(1);
   });
 }
 
-/** Reports the listening ports to the parent process, when there is one. */
+/** Reports the listening ports to the parent process, if there is one. */
 export function logListening(ports: Readonly<Record<string, number>>): void {
   process.send?.({ listening: ports });
 }

@@ -1,27 +1,27 @@
-/** Cuts bytes into lines. */
+/** Splits a byte stream into lines. */
 
 const LINE_END = 0x0a;
-/** A process that ends no line would fill the memory. Log agents cut lines much sooner. */
+/** Bounds memory use if a process never writes a newline. Log agents truncate lines at a much smaller size. */
 const LINE_BYTES_MAX = 2 ** 20;
 const NOTHING = Buffer.alloc(0);
 
 interface LineSplitter {
   write(bytes: Buffer): void;
-  /** No more comes: what is held is the last line. */
+  /** Ends the stream and emits any buffered bytes as the last line. */
   end(): void;
-  /** Bytes of a line that has not ended. */
+  /** The size of the buffered incomplete line. */
   heldBytes(): number;
 }
 
 /**
- * Node's readline would also end lines at characters that JSON has inside of texts.
- * @param take is given each line without its end
+ * Splits only on line feeds. Node's readline also splits on characters that can appear inside JSON strings.
+ * @param take called with each line, without its line feed
  */
 export function createLineSplitter(take: (line: string) => void): LineSplitter {
   let held: Buffer[] = [];
   let heldBytes = 0;
   const hold = (bytes: Buffer) => {
-    // A copy, since whoever reads may use the same memory again.
+    // Copy the bytes, because the caller may reuse its buffer.
     held.push(Buffer.from(bytes));
     heldBytes += bytes.length;
   };

@@ -1,4 +1,4 @@
-/** The secret by which one end of the log pipeline is known: a machine that sends lines, or a log router. */
+/** Schema of the secret that holds the mutual TLS credentials of a log agent or log router. */
 
 import * as z from 'zod';
 
@@ -6,7 +6,7 @@ const PEM_CHARACTERS_MAX = 16_384;
 const pem = z.string().max(PEM_CHARACTERS_MAX).startsWith('-----BEGIN ');
 
 export const logCertificateSchema = z.strictObject({
-  /** What the other end is trusted by; two of them while one replaces the other. */
+  /** The CA certificate for verifying the peer. Contains two certificates during a CA rotation. */
   authority: pem,
   certificate: pem,
   privateKey: pem,

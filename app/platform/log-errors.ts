@@ -1,24 +1,25 @@
-/** Errors in log lines: what operators need of them, and nothing that was said in confidence. */
+/** Serializes errors for the log, redacting secrets and personal data. */
 
 import { isIP } from 'node:net';
 import { isPrivateAddress } from './addresses.ts';
 
 const CAUSES_MAX = 8;
-/** An agent cuts lines of more than 64 KiB; in JSON, a character can take six bytes. */
+/** The log agent truncates lines at 64 KiB, and one character can take six bytes in JSON. */
 const MESSAGE_CHARACTERS_MAX = 2000;
 const STACK_CHARACTERS_MAX = 8000;
 const WILDCARDS = ['::', '0.0.0.0'];
 
-/** Texts that drivers, mail servers and parsers quote in their errors, and what a line has instead. */
+/** Sensitive values that drivers, mail servers and parsers quote in their errors, with their replacements. */
 const SECRETS: readonly (readonly [RegExp, string | ((found: string) => string)])[] = [
-  // E-mail addresses, also as URLs have them. Sought from the beginning of a word alone: long words would take too long otherwise.
-  // First those whose name is in quotes, of at most 64 characters.
+  // Email addresses, plain or URL-encoded. Matches start only at word boundaries, or long words would be slow to scan.
+  // First, addresses with a quoted local part of up to 64 characters.
   [/"(?:[^"\n]|\\"){1,64}"(?:@|%40)[^\s<>"'):,/]+/gi, '…@…'],
-  // Then those with a slash in their name, which no path and no URL begins with; packages in paths have it right before the @.
+  // Next, addresses with a slash in the local part. A leading slash (a path or URL) or `/@` (a scoped package) does not
+  // match.
   [/(?<![^\s<>"'=:(,])[^\s<>"'=:(,/][^\s<>"'=:(,]*(?<!\/)(?:@|%40)[^\s<>"'):,/]+/gi, '…@…'],
-  // Then all others, also at the end of a path.
+  // Finally, all other addresses, including those at the end of a path.
   [/(?<![^\s<>"'=:(,/])[^\s<>"'=:(,/]+(?:@|%40)[^\s<>"'):,/]+/gi, '…@…'],
-  // Codes and tokens in URLs, also in one that is a parameter of another.
+  // Codes and tokens in URLs, including a URL nested in a query parameter.
   [/((?:[?&#]|%3F|%26|%23)[\w-]*(?:code|token)(?:=|%3D))[^\s<>"'&#%]+/gi, '$1…'],
   // Tokens and their ids, keys and codes.
   [/[0-9a-f]{32,}/gi, '…'],
@@ -26,13 +27,14 @@ const SECRETS: readonly (readonly [RegExp, string | ((found: string) => string)]
   [/\beyJ[\w-]+(?:[.~][\w-]+)*/g, '…'],
   [/\b(Bearer|Basic|Hawk) +\S+(?: *\w+="[^"]*",?)*/gi, '$1 …'],
   [/\b(?:mac|nonce|hash)="[^"]*"/gi, '…'],
-  // Clients' network addresses; those of our own machines are private. First IPv6, whose end may be an IPv4 address, with a port.
+  // Public IP addresses, which may identify clients. IPv6 comes first, because it may end in an IPv4 address and a
+  // port.
   [/(?<![\w:])(?:[0-9a-f]{0,4}:){2,8}(?:\d{1,3}(?:\.\d{1,3}){3}|[0-9a-f]{0,4})(?::\d{1,5})?(?![\w:])/gi, maskedAddress],
   [/\b\d{1,3}(?:\.\d{1,3}){3}\b/g, maskedAddress],
 ];
 
 function maskedAddress(found: string): string {
-  // Errors write the port of an IPv6 address as if it were its end.
+  // Error messages append the port to an IPv6 address without brackets, so try both readings.
   const [, host = found, port = ''] = /^(.*)(:\d+)$/.exec(found) ?? [];
   const readings = [found, host];
   if (readings.some((address) => WILDCARDS.includes(address) || isPrivateAddress(address))) return found;
@@ -40,10 +42,10 @@ function maskedAddress(found: string): string {
   return isIP(host) === 0 ? found : `(address)${port}`;
 }
 
-/** A text without e-mail addresses, tokens, codes and public network addresses. */
+/** Redacts email addresses, tokens, codes and public IP addresses. */
 export function withoutSecrets(text: string): string {
   let masked = text;
-  // Two calls, since the types have no overload for both.
+  // The branches are identical because no overload of `replace` accepts the union type.
   for (const [shape, instead] of SECRETS)
     masked = typeof instead === 'string' ? masked.replace(shape, instead) : masked.replace(shape, instead);
   return masked;
@@ -58,8 +60,8 @@ interface ErrorFields {
 }
 
 /**
- * Describes whatever was thrown, with its causes. Other properties of an error are left out: drivers store requests there, with their
- * parameters and headers.
+ * Serializes a thrown value and its causes. Other error properties are omitted, because drivers attach requests with
+ * their parameters and headers.
  */
 export function describeError(thrown: unknown): ErrorFields {
   const errors = chainOf(thrown);
@@ -77,7 +79,7 @@ export function describeError(thrown: unknown): ErrorFields {
   };
 }
 
-/** An error and its causes, outermost first. Of several attempts that failed together, the first counts. */
+/** Returns an error and its causes, outermost first. Follows only the first error of an AggregateError. */
 function chainOf(thrown: unknown): readonly Error[] {
   const errors: Error[] = [];
   let next = thrown;
@@ -93,14 +95,14 @@ function codeOf(error: Error): string | undefined {
   return typeof code === 'string' || typeof code === 'number' ? String(code) : undefined;
 }
 
-/** Describes in words why something happened. */
+/** Truncates and redacts the `reason` log field. */
 export function describeReason(reason: unknown): string {
   return bounded(String(reason), MESSAGE_CHARACTERS_MAX);
 }
 
 function bounded(text: string, charactersMax: number): string {
   if (text.length <= charactersMax) return withoutSecrets(text);
-  // Cut first, so that a long text costs no more than another; a secret that the cut leaves in part goes with its word.
+  // Truncate before redacting, to bound the cost. Drop the last word, which could be a partial secret.
   const cut = text.slice(0, charactersMax);
   const lastSpace = Math.max(cut.lastIndexOf(' '), cut.lastIndexOf('\n'));
   return `${withoutSecrets(cut.slice(0, lastSpace + 1))}…`;

@@ -1,20 +1,26 @@
-/** Every field that a log line may have: its type in the search, and what it means. The types of the log and the search's template come from here. */
+/**
+ * Defines every log field with its OpenSearch type and description. The logger's types and the index template are
+ * derived from these definitions.
+ */
 
-/** Lines in the search: the name of their template, of their policy and of all days together. The index of a day adds its date. */
+/**
+ * The OpenSearch name of the index template, the policy and all daily indices together. Each daily index appends its
+ * date.
+ */
 export const LINES_INDEX = 'picl-idp-lines';
 
-/** Types of the search, and what a line may have there. Each also takes a list. */
+/** The TypeScript type of each OpenSearch field type. Every field also accepts an array. */
 interface ValueTypes {
-  /** Found as a whole, counted and sorted. */
+  /** Supports exact matching, aggregation and sorting. */
   readonly keyword: string;
-  /** Found by its words. */
+  /** Supports full-text search. */
   readonly text: string;
   readonly integer: number;
   readonly long: number;
   readonly boolean: boolean;
   /** ms since the epoch, or ISO 8601 */
   readonly date: number | string;
-  /** An object with members of any name; each value is found as a keyword. */
+  /** An object with arbitrary keys. Each value is indexed as a keyword. */
   readonly flat_object: object;
 }
 
@@ -34,140 +40,140 @@ const boolean = field('boolean');
 const date = field('date');
 const object = field('flat_object');
 
-/** What the log itself writes into each line. */
+/** Fields that the logger adds itself. */
 export const OWN_FIELDS = {
   time: date('when the line was written'),
-  id: keyword('unique for ever: a line that is sent twice is stored once'),
-  requestId: keyword('request of a client that caused the line, the same in every service'),
-  level: integer('30 information, 40 warning, 50 error, 60 the end of the process'),
+  id: keyword('globally unique id, used to deduplicate lines that are sent twice'),
+  requestId: keyword('id of the client request that caused the line; the same in every service'),
+  level: integer('30 info, 40 warn, 50 error, 60 fatal'),
   service: keyword('program that wrote the line'),
   pid: integer('process that wrote the line'),
-  msg: text('what happened'),
-  'err.type': keyword('kind of the error'),
+  msg: text('log message'),
+  'err.type': keyword('error class'),
   'err.message': text('message of the error and of its causes'),
   'err.code': keyword('code of the error, or of its nearest cause that has one'),
-  'err.cause': keyword('kinds of its causes, the nearest first'),
-  'err.stack': text('where the error and its causes were thrown'),
+  'err.cause': keyword('error classes of the causes, outermost first'),
+  'err.stack': text('stack traces of the error and its causes'),
 } as const satisfies Record<string, LogField>;
 
-/** What the log agent adds to each line. */
+/** Fields that the log agent adds. */
 export const AGENT_FIELDS = {
-  machine: keyword('id of the machine'),
-  role: keyword('role of the machine'),
-  region: keyword('region of the machine'),
-  release: keyword('release that the machine runs'),
-  file: keyword('file in which the line stands, or `journal`'),
-  offset: long('where the line begins in its file, in bytes'),
-  unit: keyword('unit of systemd whose line the journal has'),
-  boot: keyword('start of the machine to which a line of the journal belongs'),
-  severity: integer('severity of a line of the journal: 0 the highest, 7 the lowest'),
+  machine: keyword('instance id'),
+  role: keyword('role of the instance'),
+  region: keyword('region of the instance'),
+  release: keyword('release that the instance runs'),
+  file: keyword('log file that contains the line, or `journal`'),
+  offset: long('byte offset of the line in its file'),
+  unit: keyword('systemd unit of a journal entry'),
+  boot: keyword('boot id of a journal entry'),
+  severity: integer('syslog severity of a journal entry, from 0 (highest) to 7'),
 } as const satisfies Record<string, LogField>;
 
-/** What callers of the log may tell. */
+/** Fields that callers may pass to the logger. */
 export const LINE_FIELDS = {
   // Requests and calls
-  action: keyword('action whose limit was checked'),
-  caller: keyword('cluster that called'),
+  action: keyword('rate-limited action'),
+  caller: keyword('calling service'),
   client: keyword('keyed hash of the client address'),
-  code: keyword('name of an error that the service knows'),
-  command: keyword('command of the dbwriter'),
-  errno: integer('error number of the answer'),
-  method: keyword('method of the request'),
-  ms: integer('how long it took'),
-  outcome: keyword('how it ended'),
-  reason: text('why, in words'),
-  retryAfter: integer('seconds after which the caller may ask again'),
+  code: keyword('name of a known error'),
+  command: keyword('dbwriter command'),
+  errno: integer('errno of the response'),
+  method: keyword('HTTP method'),
+  ms: integer('duration in ms'),
+  outcome: keyword('result of the operation'),
+  reason: text('free-text explanation'),
+  retryAfter: integer('seconds until the caller may retry'),
   route: keyword('route of the request, without its parameters'),
-  statusCode: integer('status of the answer'),
+  statusCode: integer('HTTP status code'),
 
   // Accounts
-  audit: keyword('kind of an event that is kept as evidence'),
+  audit: keyword('audit event type'),
   clientId: keyword('OAuth client for which a token was signed'),
   deviceId: keyword('device'),
   durationMs: long('how long a certificate is valid'),
   generation: date('when the account last had its password set'),
-  kid: keyword('id of the key that signed'),
+  kid: keyword('id of the signing key'),
   lifeSeconds: integer('how long an access token is valid'),
-  publicKey: keyword('beginning of the hash of the key that was certified'),
-  scope: keyword('what an access token allows'),
+  publicKey: keyword('hash prefix of the certified public key'),
+  scope: keyword('scope of an access token'),
   uid: keyword('account'),
 
-  // Mails and pushes
-  bounce: keyword('why a mail came back'),
-  isLast: boolean('whether a mail is not tried again'),
-  mail: keyword('kind of a mail'),
+  // Email and push notifications
+  bounce: keyword('reason for an email bounce'),
+  isLast: boolean('whether this was the last delivery attempt for an email'),
+  mail: keyword('email type'),
   pushes: integer('pushes in flight'),
   pushesOfAccount: integer('pushes in flight for the same account'),
-  queueUrl: keyword('queue of AWS'),
+  queueUrl: keyword('SQS queue URL'),
 
   // Processes
   exitCode: integer('exit code of a process'),
   lostLines: integer('lines that could not be written'),
-  process: keyword('process that the writer of the line started'),
-  readyMsMax: integer('time within which all should be ready'),
-  restartMs: integer('time until a process is started again'),
-  signal: keyword('signal that ended a process'),
-  stopMsMax: integer('time within which the process should have stopped'),
-  worker: integer('process that serves beside others'),
+  process: keyword('name of a child process'),
+  readyMsMax: integer('expected maximum startup time'),
+  restartMs: integer('delay before a process is restarted'),
+  signal: keyword('signal that terminated a process'),
+  stopMsMax: integer('shutdown timeout'),
+  worker: integer('pid of a cluster worker'),
 
-  // Where services listen
-  domain: keyword('domain of e-mail addresses'),
+  // Listeners
+  domain: keyword('email domain'),
   host: keyword('name or address on which a service listens'),
   httpPort: integer('port of the HTTP server'),
   port: integer('port on which the service listens'),
-  proxies: integer('proxies from behind which requests should come'),
-  proxiesSeen: integer('proxies from behind which requests come'),
+  proxies: integer('configured number of reverse proxies'),
+  proxiesSeen: integer('observed number of reverse proxies'),
   smtpPort: integer('port of the mail server'),
 
   // Stores and storage nodes
-  fault: keyword('kind of a failure'),
+  fault: keyword('failure type'),
   fencedRegion: keyword('region that an operator has fenced'),
-  learntAt: date('when the keys were learnt that are still published'),
+  learntAt: date('when the cached public keys were fetched'),
   node: keyword('storage node'),
-  remedy: text('what an operator can do'),
+  remedy: text('suggested fix for the operator'),
   rows: integer('rows deleted'),
 
-  // Machines and ring nodes
-  after: keyword('what a setting should be'),
+  // Instances and Cassandra nodes
+  after: keyword('desired value of a setting'),
   applies: keyword('whether a setting changes `live` or by a `restart`'),
-  before: keyword('what a setting was'),
-  place: keyword('file of a setting, or `Cassandra`'),
+  before: keyword('previous value of a setting'),
+  place: keyword('file that contains a setting, or `Cassandra`'),
   setting: keyword('name of a setting'),
-  address: keyword('address of this machine'),
-  awayHours: integer('how long a ring node was away'),
+  address: keyword('IP address of this instance'),
+  awayHours: integer('hours for which a Cassandra node was down'),
   corrected: integer('differences that were corrected'),
-  device: keyword('device of a volume'),
-  figures: object('figures by their names'),
+  device: keyword('block device of a volume'),
+  figures: object('metrics by name'),
   files: keyword('files that were written'),
-  gateway: keyword('way out of a subnet'),
-  instanceId: keyword('id of this machine'),
-  interfaceId: keyword('network interface of EC2'),
-  link: keyword('network interface of the system'),
-  logFolder: keyword('where Cassandra logs'),
-  made: boolean('whether a file system was made just now'),
+  gateway: keyword('gateway of a subnet'),
+  instanceId: keyword('id of this instance'),
+  interfaceId: keyword('EC2 network interface id'),
+  link: keyword('network interface name in the operating system'),
+  logFolder: keyword("Cassandra's log directory"),
+  made: boolean('whether the file system was just created'),
   mounted: boolean('whether a volume was mounted just now'),
   mountPoint: keyword('where a volume is mounted'),
-  ringNode: keyword('ring node'),
-  step: keyword('step by which a ring is made ready'),
-  subnet: keyword('addresses of a subnet'),
-  unwell: keyword('checks that fail'),
-  volumeId: keyword('volume of EC2'),
-  well: boolean('whether the ring node is well'),
+  ringNode: keyword('Cassandra node'),
+  step: keyword('Cassandra initialization step'),
+  subnet: keyword('address range of a subnet'),
+  unwell: keyword('failing health checks'),
+  volumeId: keyword('EBS volume id'),
+  well: boolean('whether the Cassandra node is healthy'),
   zone: keyword('availability zone'),
 } as const satisfies Record<string, LogField>;
 
 type ValueOf<Type extends keyof ValueTypes> = ValueTypes[Type] | readonly ValueTypes[Type][];
 
-/** Fields of a line. An error goes under `err`. */
+/** The fields of a log call. Pass an error as `err`. */
 export type LogFields = {
   readonly [Name in keyof typeof LINE_FIELDS]?: ValueOf<(typeof LINE_FIELDS)[Name]['type']> | null | undefined;
 } & { readonly err?: unknown };
 
-/** Refuses unknown fields also where they come from a variable. */
+/** Rejects unknown fields even if the argument is not an object literal. */
 type Known<Fields> = Fields & { readonly [Name in Exclude<keyof Fields, keyof LogFields>]: never };
 
 export interface WriteLine {
   (message: string): void;
-  // Without a message, pino would take that of an error, with all that it quotes.
+  // The message is required. Otherwise pino would log the error's message without redaction.
   <Fields extends LogFields>(fields: Known<Fields>, message: string): void;
 }

@@ -1,24 +1,24 @@
-/** How log lines are read: those of JSON, and those that are none: Cassandra's, those of the journal, and last words of any program. */
+/** Parses JSON log lines and plain-text lines from Cassandra, the systemd journal or a crashing program. */
 
 import { quoteDeepJson } from './json-depth.ts';
 
 export type Members = Readonly<Record<string, unknown>>;
 
-/** The numbers that stand in lines. */
+/** Pino's numeric log levels. */
 export const LEVELS = { trace: 10, debug: 20, info: 30, warn: 40, error: 50, fatal: 60 } as const;
 
-/** As a ring node is told to write them: time, level, and the rest. */
+/** Matches Cassandra's configured log format: timestamp, level and message. */
 const CASSANDRA_LINE = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z) (TRACE|DEBUG|INFO|WARN|ERROR) (\[.*)$/s;
 const LEVELS_IN_CAPITALS = new Map(Object.entries(LEVELS).map(([name, level]) => [name.toUpperCase(), level]));
-/** By the severity of syslog, from an emergency to debugging. */
+/** Log levels indexed by syslog severity, from emergency to debug. */
 const LEVELS_OF_SEVERITY: readonly number[] = [
   ...[LEVELS.fatal, LEVELS.fatal, LEVELS.fatal, LEVELS.error],
   ...[LEVELS.warn, LEVELS.info, LEVELS.info, LEVELS.debug],
 ];
-/** Files are named for the time at which they were begun: `webhead/20261222T101500123Z-4711.log`. */
+/** Matches the creation time in a log file's name: `webhead/20261222T101500123Z-4711.log`. */
 const SEGMENT = /(?:^|\/)(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z[^/]*$/;
 
-/** Our own lines have three levels. OpenSearch maps at most 20. */
+/** The services' log lines are nested three levels deep. OpenSearch maps at most 20. */
 const LINE_DEPTH_MAX = 16;
 
 /** Parses a line that is a JSON object. Parts that are nested too deeply become text. @returns undefined for any other line */
@@ -43,19 +43,19 @@ interface TextLine {
   readonly msg: string;
 }
 
-/** @param severity of a line of the journal */
+/** @param severity the syslog severity, if the line is a journal entry */
 export function readTextLine(line: string, severity: unknown): TextLine {
   const [, time, level = '', msg] = CASSANDRA_LINE.exec(line) ?? [];
   if (msg !== undefined) return { time, level: LEVELS_IN_CAPITALS.get(level) ?? LEVELS.info, msg };
   return { level: LEVELS_OF_SEVERITY[Number(fieldText(severity))] ?? LEVELS.info, msg: line };
 }
 
-/** @param at µs since the epoch @returns ms */
+/** Converts a journal timestamp from µs to ms since the epoch. */
 export function timeOfJournal(at: unknown): number | undefined {
   return /^\d{13,17}$/.test(fieldText(at)) ? Math.floor(Number(at) / 1000) : undefined;
 }
 
-/** When the file of a line was begun. */
+/** Parses a log file's creation time from its name. */
 export function timeOfSegment(file: unknown): number | undefined {
   const [, year, month, day, hours, minutes, seconds, ms] = SEGMENT.exec(fieldText(file)) ?? [];
   if (year === undefined) return undefined;

@@ -1,23 +1,26 @@
-/** Log files of a process. A file only grows, and keeps its name: whoever reads it misses nothing, and a line stays where it is. */
+/**
+ * Writes a process's log to append-only segment files. Files are never renamed, so readers miss no lines and offsets
+ * stay valid.
+ */
 
 import { closeSync, fstatSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Where a box keeps its lines, in its data folder. */
+/** The log folder inside a box's data folder. */
 export const KEPT_LINES_FOLDER = 'logs';
-/** Old lines are deleted file by file. */
+/** Limits the segment size, because old logs are deleted one file at a time. */
 const BYTES_MAX = 64 * 1_048_576;
 const AGE_MS_MAX = 86_400_000;
-/** An operator who makes room may delete a file that is still written. */
+/** How often to check whether the open file has been deleted, for example by an operator freeing disk space. */
 const LOOK_EVERY_MS = 10_000;
-/** Log agents read files as members of their group. */
+/** Group-readable, so that the log agent can read the files. */
 const MODE = 0o640;
 
 interface SegmentOptions {
   readonly folder: string;
-  /** Told how many lines were lost, once lines can be written again. */
+  /** Called with the number of dropped lines once writing succeeds again. */
   readonly tellLost: (lines: number) => void;
-  /** A file that is longer is followed by the next one. @default 64 MiB */
+  /** The size at which a new file is started. @default 64 MiB */
   readonly bytesMax?: number;
   readonly now?: () => number;
 }
@@ -27,13 +30,14 @@ interface Segment {
   readonly openedAt: number;
   lookedAt: number;
   bytes: number;
-  /** The last line was written in part. */
+  /** Whether the last line was only partially written. */
   isCut: boolean;
 }
 
 /**
- * @returns a function that appends a line, with its end, to the process's current file, named for the time when it was begun and for the
- * process. It never throws and never waits: a line that cannot be written, as on a full disk, is lost and counted.
+ * Returns a function that appends a newline-terminated line to the current segment, which is named after its creation
+ * time and the pid. The function never throws or retries. If a write fails, for example on a full disk, the line is
+ * dropped and counted.
  */
 export function createSegmentWriter(options: SegmentOptions): (line: string) => void {
   const { folder, tellLost, bytesMax = BYTES_MAX, now = Date.now } = options;
@@ -57,7 +61,7 @@ export function createSegmentWriter(options: SegmentOptions): (line: string) => 
     isTelling = true;
     tellLost(told);
     isTelling = false;
-    // Telling is a line too, which may be lost.
+    // The report is itself a log line. Keep the count if that line was dropped too.
     lost = lost === told ? 0 : told;
   };
 
@@ -81,14 +85,14 @@ function isOver(segment: Segment, { at, bytesMax }: { at: number; bytesMax: numb
 
 function beginSegment(folder: string, at: number): Segment {
   const time = new Date(at).toISOString().replace(/[-:.]/g, '');
-  // For appending: two logs of a process that begin at once share a file.
+  // Use append mode, because two loggers that start in the same process and millisecond share a file.
   const descriptor = openSync(join(folder, `${time}-${process.pid}.log`), 'a', MODE);
   return { descriptor, openedAt: at, lookedAt: at, bytes: 0, isCut: false };
 }
 
-/** @throws when the line was not written, or not to its end. */
+/** @throws if the line was not written completely. */
 function appendTo(segment: Segment, line: string): void {
-  // The beginning of a line that was cut stays: a reader may have seen it.
+  // Terminate a partial line rather than removing it, because a reader may already have seen it.
   const bytes = Buffer.from(segment.isCut ? `\n${line}` : line);
   const written = writeSync(segment.descriptor, bytes);
   segment.bytes += written;

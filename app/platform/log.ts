@@ -1,4 +1,7 @@
-/** Logs: JSON lines of one shape for every service, in files where systemd gives the service a folder for them, else on standard output. */
+/**
+ * The JSON logger that all services use. It writes to systemd's logs directory if there is one, and otherwise to
+ * stdout.
+ */
 
 import { pino, stdTimeFunctions } from 'pino';
 import { describeError, describeReason } from './log-errors.ts';
@@ -7,7 +10,7 @@ import { createSegmentWriter } from './log-segments.ts';
 import { currentRequestId } from './request-id.ts';
 import { createIdSource } from './unique-ids.ts';
 
-/** Takes the fields of `LINE_FIELDS` alone. */
+/** A logger that accepts only the fields in `LINE_FIELDS`. */
 export interface Log {
   readonly info: WriteLine;
   readonly warn: WriteLine;
@@ -17,25 +20,26 @@ export interface Log {
 
 interface LoggerOptions {
   readonly service: string;
-  /** Lines below it are not written. @default 'info' */
+  /** The minimum level to log. @default 'info' */
   readonly level?: string;
-  /** Takes each line, with its end. @default files in `logsFolder()`, or standard output without it */
+  /** Receives each newline-terminated line. @default files in `logsFolder()`, or stdout if there is none */
   readonly write?: (line: string) => void;
 }
 
-/** The folder that systemd made for the log files of this service (`LogsDirectory=`), where there is one. */
+/** Returns the directory that systemd created for this service's logs (`LogsDirectory=`), if any. */
 export function logsFolder(): string | undefined {
   return process.env['LOGS_DIRECTORY'];
 }
 
 const nextId = createIdSource();
 
-/** Makes the log of a process. Lines are written synchronously, since the last ones of a dying process matter most. */
+/** Creates a logger. Writes are synchronous, so that the last lines before a crash are not lost. */
 export function createLogger(options: LoggerOptions): Log {
   const { service, level = 'info', write } = options;
   const folder = logsFolder();
   if (write === undefined && folder !== undefined) {
-    const tellLost = (lostLines: number) => log.error({ lostLines }, 'lines of the log could not be written');
+    const tellLost = (lostLines: number) =>
+      log.error({ lostLines }, 'log lines were dropped because they could not be written');
     const log: Log = createLogger({ ...options, write: createSegmentWriter({ folder, tellLost }) });
     return log;
   }
@@ -50,14 +54,17 @@ export function createLogger(options: LoggerOptions): Log {
   );
 }
 
-/** The time, and what else is in each line. Pino adds such text as it is; its function for further fields would copy those of each line. */
+/**
+ * Serializes the time, line id and request id. Pino appends the `timestamp` string as is, whereas `mixin` would copy
+ * every line's fields.
+ */
 function ownFields(): string {
   const requestId = currentRequestId();
   const cause = requestId === undefined ? '' : `,"requestId":"${requestId}"`;
   return `${stdTimeFunctions.isoTime()},"id":"${nextId()}"${cause}`;
 }
 
-/** Limits how often a line is logged. @returns whether it may be logged now: at first, and again `everyMs` after the last time */
+/** Throttles a log message. @returns a function that returns true on the first call, then at most once per `everyMs` */
 export function createLogPace({ everyMs, now }: { everyMs: number; now: () => number }): () => boolean {
   let writtenAt = Number.NEGATIVE_INFINITY;
   return () => {

@@ -1,4 +1,4 @@
-/** The address for clients that require one of a token server, where there is none. */
+/** The placeholder for clients that require a token server URL when no token server is configured. */
 
-/** A path below the public URL of the accounts service, which answers 404 there. */
+/** A path under the accounts service's public URL that responds with 404. */
 export const NO_TOKEN_SERVER_PATH = '/no-token-server';

@@ -1,11 +1,14 @@
-/** The Node that runs this process, for the processes that it starts. */
+/** Locates the running Node executable, for spawning child processes. */
 
 import { existsSync } from 'node:fs';
 
-/** On Linux a running program can be started again through its process, even when its file is gone. */
+/** On Linux, this link works even after the executable has been deleted. */
 const OF_THIS_PROCESS = '/proc/self/exe';
 
-/** A package update removes the file, for a minute or for good: processes that are restarted meanwhile need it all the same. */
+/**
+ * Returns the executable's path. Falls back to `/proc` if a package upgrade has removed the file, so that child
+ * processes can still be restarted.
+ */
 export function nodeProgram(): string {
   return existsSync(process.execPath) || !existsSync(OF_THIS_PROCESS) ? process.execPath : OF_THIS_PROCESS;
 }

@@ -1,4 +1,4 @@
-/** Processes that share a port: the primary holds the socket, workers serve, and a dead worker is replaced. */
+/** Runs worker processes that share a port through `node:cluster`, and replaces workers that exit. */
 
 import cluster from 'node:cluster';
 import { withTimeout } from './bounded-calls.ts';
@@ -6,15 +6,15 @@ import { type Child, startChild } from './child.ts';
 import type { Log } from './log.ts';
 import { nodeProgram } from './node-program.ts';
 
-/** Less than the 30 s that the primary itself may take to stop: no worker outlives it. */
+/** Shorter than the primary's 30 s shutdown timeout, so that no worker outlives it. */
 const STOP_MS_MAX = 28_000;
-/** A new worker that does not serve by then is given up, and the old ones stay. */
+/** A rolling restart is aborted if a new worker is not listening by then. */
 const START_MS_MAX = 30_000;
 
 interface ProcessCluster {
   /**
-   * Replaces the workers one by one, each new one serving before its old one stops. When a new one ends or does not serve in time, the
-   * old ones that are left stay. Asked again meanwhile, it does nothing.
+   * Performs a rolling restart. Each old worker stops only after its replacement is listening. If a new worker exits or
+   * times out, the remaining old workers keep running. Does nothing if a restart is already in progress.
    */
   rollWorkers(): Promise<void>;
   stop(): Promise<void>;
@@ -23,16 +23,13 @@ interface ProcessCluster {
 interface ProcessClusterOptions {
   readonly log: Log;
   readonly processes: number;
-  /** Variables that workers get beside their parent's. */
+  /** Additional environment variables for the workers. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Called whenever a worker begins to serve, with the port. */
+  /** Called whenever a worker starts listening. */
   readonly onListening: (port: number) => void;
 }
 
-/**
- * Starts worker processes of this same program, and replaces those that die. To be called in the primary
- * (`cluster.isPrimary`); in a worker the program serves.
- */
+/** Forks and supervises workers that run this same program. Call it only in the primary (`cluster.isPrimary`). */
 export function startProcessCluster(options: ProcessClusterOptions): ProcessCluster {
   const { log, processes } = options;
   const workers = new Set(Array.from({ length: processes }, () => startWorker(options)));
@@ -45,7 +42,7 @@ export function startProcessCluster(options: ProcessClusterOptions): ProcessClus
       const fresh = startWorker(options);
       workers.add(fresh);
       const isServing = await withTimeout(fresh.serves, START_MS_MAX).catch(() => false);
-      if (!isServing && !stopping) log.error('a new worker does not serve: the old ones stay');
+      if (!isServing && !stopping) log.error('a new worker failed to start: keeping the old workers');
       const replaced = isServing ? old : fresh;
       await replaced.stop();
       workers.delete(replaced);
@@ -69,7 +66,7 @@ export function startProcessCluster(options: ProcessClusterOptions): ProcessClus
 }
 
 interface ClusterWorker extends Pick<Child, 'stop'> {
-  /** Resolves to whether the first of the processes begins to serve. */
+  /** Resolves to whether the worker's first process started listening. */
   readonly serves: Promise<boolean>;
 }
 
@@ -80,16 +77,16 @@ function startWorker({ log, environment, onListening }: ProcessClusterOptions): 
     log,
     stopMsMax: STOP_MS_MAX,
     start: () => {
-      // The cluster module has no option for it.
+      // The cluster module has no `execPath` option.
       process.execPath = nodeProgram();
       const worker = cluster.fork(environment);
       worker.on('listening', ({ port }) => {
         onListening(port);
-        log.info({ worker: worker.process.pid }, 'a worker listens');
+        log.info({ worker: worker.process.pid }, 'a worker is listening');
         resolve(true);
       });
       worker.on('exit', () => resolve(false));
-      // This event repeats the process's own, which `startChild` handles.
+      // This duplicates the child process's `error` event, which `startChild` handles.
       worker.on('error', () => resolve(false));
       return worker.process;
     },

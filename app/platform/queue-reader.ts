@@ -1,4 +1,4 @@
-/** Reads a queue of Amazon SQS, a few messages at a time, until it is stopped. */
+/** Long-polls an Amazon SQS queue and passes each message to a handler. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { parseBoundedJson } from './json-depth.ts';
@@ -10,14 +10,14 @@ const RETRY_MS = 5000;
 
 interface QueueReaderOptions {
   readonly queueUrl: string;
-  /** Undefined: that of AWS_REGION. */
+  /** @default AWS_REGION */
   readonly region?: string;
   readonly log: Log;
-  /** A message is deleted only after this has resolved: one whose handling fails is delivered again. */
+  /** A message is deleted only after this resolves. If it rejects, SQS redelivers the message. */
   readonly onMessage: (body: string) => Promise<void>;
 }
 
-/** Starts reading. Failures are logged, and reading is tried again after a pause. */
+/** Starts polling. Errors are logged, and polling resumes after a delay. */
 export async function readQueue(options: QueueReaderOptions): Promise<{ stop(): Promise<void> }> {
   const { queueUrl: QueueUrl, region, log, onMessage } = options;
   const { default: sqs } = await import('@aws-sdk/client-sqs');
@@ -41,7 +41,7 @@ export async function readQueue(options: QueueReaderOptions): Promise<{ stop(): 
         if (failed?.status === 'rejected') throw failed.reason;
       } catch (error) {
         if (signal.aborted) return;
-        log.error({ err: error, queueUrl: QueueUrl }, 'a queue cannot be read, or a message of it not be handled');
+        log.error({ err: error, queueUrl: QueueUrl }, 'failed to receive or handle a queue message');
         await wait(RETRY_MS, undefined, { signal }).catch(() => undefined);
       }
     }
@@ -57,7 +57,10 @@ export async function readQueue(options: QueueReaderOptions): Promise<{ stop(): 
   };
 }
 
-/** The message of a topic of SNS, or the whole body if it has no envelope. Undefined for text that is not JSON, or is nested too deeply. */
+/**
+ * Parses a message body, unwrapping the SNS envelope if there is one. Returns undefined for invalid or too deeply
+ * nested JSON.
+ */
 export function readTopicMessage(body: string): unknown {
   try {
     const outer: unknown = parseBoundedJson(body);

@@ -1,17 +1,17 @@
-/** Token buckets, one for each key, in bounded memory. */
+/** An in-memory token bucket rate limiter with a bounded number of keys. */
 
 import { LRUCache } from 'lru-cache';
 
 const MINUTE_MS = 60_000;
 
 export interface RateLimit {
-  /** Takes one token. @returns 0 when the caller may go on, else the seconds to wait. */
+  /** Takes one token. @returns 0 if the call is allowed, otherwise the seconds to wait. */
   take(key: string): number;
 }
 
 /**
- * Allows each key `burst` calls at once, and `perMinute` in the long run. Beyond `keysMax` keys the one that was idle
- * longest is forgotten, which can only allow more.
+ * Allows each key a burst of `burst` calls and a sustained rate of `perMinute`. Beyond `keysMax` keys, the least
+ * recently used bucket is evicted, which can only relax the limit.
  */
 export function createRateLimit({
   burst,
@@ -24,7 +24,7 @@ export function createRateLimit({
   keysMax: number;
   now: () => number;
 }): RateLimit {
-  /** By key, the tokens that were left after the last call. */
+  /** The tokens that remained after each key's last call. */
   const buckets = new LRUCache<string, { readonly left: number; readonly at: number }>({ max: keysMax });
   return {
     take: (key) => {
@@ -35,7 +35,7 @@ export function createRateLimit({
         buckets.set(key, { left: has - 1, at });
         return 0;
       }
-      // A clock that was set back refills nothing, but must not keep the bucket empty until it has caught up.
+      // If the clock went backwards, resume refilling from now instead of waiting for it to catch up.
       if (at < before) buckets.set(key, { left, at });
       return Math.ceil(((1 - has) * MINUTE_MS) / perMinute / 1000);
     },

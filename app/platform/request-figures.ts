@@ -1,15 +1,15 @@
-/** Counts and measures the requests that a server answers, by route. */
+/** Records request count and latency metrics per route. */
 
 import type { FastifyInstance, FastifyReply, onResponseHookHandler } from 'fastify';
 import { type Figures, figures } from './figures.ts';
 
-/** Health checks, which load balancers ask every few seconds. */
+/** Health checks are excluded, because load balancers poll them every few seconds. */
 const PROBE = /\/__\w+__$/;
 
 /**
- * For each route: how long its answers took, and how many had a status of each class, for example `GET /v1/keys.p99` and `GET /v1/keys.5xx`;
- * for all together `requests.5xx`. Requests for unknown paths count in all together alone, since clients choose these.
- * To be called before routes are added.
+ * Records each route's latency and status classes, for example `GET /v1/keys.p99` and `GET /v1/keys.5xx`, and totals
+ * such as `requests.5xx`. Unknown paths count only toward the totals, because clients control them. Call this before
+ * adding routes.
  */
 export function measureRequests(app: FastifyInstance, of: Figures = figures): void {
   const all = namesByClass('requests');
@@ -17,7 +17,7 @@ export function measureRequests(app: FastifyInstance, of: Figures = figures): vo
     if (is404) of.count(nameOf(all, statusCode));
     done();
   });
-  // Each route has names of its own: to ask a request for its route costs more than to count it.
+  // Precompute the metric names per route, because looking up a request's route costs more than recording it.
   app.addHook('onRoute', (route) => {
     if (PROBE.test(route.url)) return;
     const name = `${[route.method].flat().join()} ${route.url}`;

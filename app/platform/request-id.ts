@@ -1,13 +1,13 @@
-/** The id of the request that is being answered: it stands in each line of the log, and is told to the services that are called meanwhile. */
+/** Tracks the current request's id, which is added to every log line and propagated to downstream services. */
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { createIdSource } from './unique-ids.ts';
 
-/** Between services. A caller that tells several ids, separated by commas, has joined several requests in one. */
+/** The header for internal calls. A batched call carries several comma-separated ids. */
 export const REQUEST_ID_HEADER = 'x-request-id';
 
-/** What this project makes is shorter, and of these characters. */
+/** The accepted id format. Generated ids are shorter than this limit. */
 const REQUEST_ID = /^[\w-]{1,64}$/;
 
 interface Cause {
@@ -28,41 +28,43 @@ export function currentRequestId(): string | undefined {
   return causes.getStore()?.requestId;
 }
 
-/** Does work that a request caused, maybe long ago. Without an id, nothing changes. */
+/** Runs work, possibly deferred, in the context of a request id. Without an id, the current context is kept. */
 export function withRequestId<Result>(requestId: string | undefined, work: () => Result): Result {
   return requestId === undefined ? work() : causes.run({ requestId }, work);
 }
 
-/** Begins something that outlives the request that needed it first: its later lines are not that request's. */
+/**
+ * Starts long-lived work outside the current request's context, so that its log lines do not carry that request's id.
+ */
 export function outsideRequests<Result>(begin: () => Result): Result {
   return causes.exit(begin);
 }
 
 /**
- * Gives each request an id. One that the request itself names is not taken: clients could make several requests look like one.
- * A body that cannot be read is refused before its request is known again, so lines on that have no id.
+ * Assigns each request a new id. Client-supplied ids are ignored, because they could make several requests look like
+ * one. Body parsing errors are logged without an id, because they occur before the context is restored.
  */
 export function identifyRequests(app: FastifyInstance): void {
   const enter = (request: FastifyRequest, done: () => void) => {
     request.cause ??= { requestId: nextId() };
-    // Entering a context copies it, so one that is still current is kept.
+    // Entering a context copies it, so skip that if it is already current.
     if (causes.getStore() === request.cause) done();
     else causes.run(request.cause, done);
   };
   app.decorateRequest('cause', undefined);
   app.addHook('onRequest', (request, _reply, done) => enter(request, done));
-  // Node tells of a body, and of the end of an answer, in the context of the connection.
+  // Restore the context, because Node emits body and response-finished events in the connection's context.
   app.addHook('preValidation', (request, _reply, done) => (request.body === undefined ? done() : enter(request, done)));
   app.addHook('onResponse', (request, _reply, done) => enter(request, done));
 }
 
-/** Takes the id that another service of ours names, once its signature was verified. Older releases name none. */
+/** Adopts the id sent by another service. Call this only after verifying the signature. Older releases send no id. */
 export function adoptRequestId({ cause, headers }: FastifyRequest): void {
   const told = headers[REQUEST_ID_HEADER];
   if (cause !== undefined && typeof told === 'string' && REQUEST_ID.test(told)) cause.requestId = told;
 }
 
-/** The ids of requests that a caller has joined, in their order; undefined where it names none. */
+/** Returns the request ids of a batched call in order. An entry is undefined if its id is missing or invalid. */
 export function joinedRequestIds({ headers }: FastifyRequest): readonly (string | undefined)[] {
   const told = headers[REQUEST_ID_HEADER];
   if (typeof told !== 'string') return [];

@@ -1,11 +1,14 @@
-/** How long to wait before a process that ended is started again. */
+/** Exponential backoff for restarting a process. */
 
 const WAIT_MS_MIN = 100;
 const WAIT_MS_MAX = 10_000;
-/** A process that ran this long is not in a crash loop: its restart is hardly delayed. */
+/** A process that ran this long is not in a crash loop, so the backoff resets. */
 const HEALTHY_MS = 2000;
 
-/** Delays that double each time a process ends early, from 100 ms to 10 s. @returns the next one in ms, for a process that ran for `livedMs` */
+/**
+ * The delay doubles after each early exit, from 100 ms to 10 s.
+ * @returns a function that takes the process's uptime and returns the next delay, both in ms
+ */
 export function createRestartBackoff(): (livedMs: number) => number {
   let waitMs = WAIT_MS_MIN;
   return (livedMs) => {

@@ -1,4 +1,4 @@
-/** Secret files: which modes they may have, and how they are written atomically. */
+/** Checks the permissions of secret files and writes them atomically. */
 
 import { randomBytes } from 'node:crypto';
 import { type FileHandle, link, lstat, open, rename, rm } from 'node:fs/promises';
@@ -11,8 +11,8 @@ export function isSecretMode(mode: number): boolean {
 }
 
 /**
- * Writes a file of mode 0600 as one step that survives a crash. Under root, the service's user keeps access to it.
- * @param options `replace: false` fails with EEXIST when the file is there, and leaves it as it is.
+ * Atomically and durably writes a file with mode 0600. When run as root, preserves the service user's access.
+ * @param options with `replace: false`, an existing file is left unchanged and the call fails with EEXIST.
  */
 export async function writeSecretFile(path: string, text: string, { replace }: { replace: boolean }): Promise<void> {
   const temporary = `${path}.${randomBytes(6).toString('hex')}.new`;
@@ -28,7 +28,7 @@ export async function writeSecretFile(path: string, text: string, { replace }: {
     if (replace) await rename(temporary, path);
     else await link(temporary, path);
   } catch (error) {
-    // Errors of an open file, such as ENOSPC, do not say which file it is.
+    // Add the path, which file handle errors such as ENOSPC lack.
     throw Object.assign(error as Error, { path });
   } finally {
     await rm(temporary, { force: true });

@@ -1,4 +1,4 @@
-/** Secrets, read once at start from the place that a setting names. */
+/** Reads and validates secrets from files or AWS Secrets Manager. */
 
 import { randomBytes } from 'node:crypto';
 import { access, constants, readFile, stat } from 'node:fs/promises';
@@ -7,7 +7,7 @@ import { describeFileError } from './file-errors.ts';
 import { isSecretMode } from './secret-file.ts';
 import { decodeText, describeIssues, parseTypedJson } from './typed-json.ts';
 
-/** A secret could not be read, or its members are wrong. The message never contains its value. */
+/** A secret is unreadable or invalid. The message never contains its value. */
 export class SecretUnavailable extends Error {
   override readonly name = 'SecretUnavailable';
 }
@@ -15,7 +15,7 @@ export class SecretUnavailable extends Error {
 const SECRET_BYTES_MAX = 65_536;
 const SECRETS_MANAGER_TIMEOUT_MS = 5000;
 const PAIR_KEY_BYTES = 32;
-/** Labels of Secrets Manager: it gives them to the newest version of a secret and to the one before. */
+/** Secrets Manager's staging labels for the current and previous versions. */
 const CURRENT = 'AWSCURRENT';
 const PREVIOUS = 'AWSPREVIOUS';
 
@@ -30,12 +30,12 @@ export async function readSecret(reference: string): Promise<string> {
     : readManagedSecret(reference, CURRENT);
 }
 
-/** The file that keeps what a secret's file had before it got its newest value. */
+/** Returns the path of the file that holds a secret's previous version. */
 export function previousSecretFile(path: string): string {
   return `${path}.previous`;
 }
 
-/** As `readSecret`, the value before the newest one. @returns undefined when there is none. */
+/** Like `readSecret`, but reads the previous version. @returns undefined if there is none. */
 async function readPreviousSecret(reference: string): Promise<string | undefined> {
   try {
     return reference.startsWith('file:')
@@ -73,14 +73,14 @@ function isReadOnly(path: string, mode: number): Promise<boolean> {
 }
 
 async function readManagedSecret(reference: string, label: typeof CURRENT | typeof PREVIOUS): Promise<string> {
-  // Loaded only where it is used: the SDK costs more memory than the rest of a small service.
+  // Imported lazily, because the SDK uses more memory than the rest of a small service.
   const { default: sdk } = await import('@aws-sdk/client-secrets-manager');
   const { GetSecretValueCommand, SecretsManagerClient } = sdk;
   const client = new SecretsManagerClient({ maxAttempts: 3 });
   try {
     const command = new GetSecretValueCommand({
       SecretId: reference.slice('secretsmanager:'.length),
-      // Without a label it is the newest one.
+      // The default stage is AWSCURRENT.
       ...(label === CURRENT ? {} : { VersionStage: label }),
     });
     const { SecretString } = await client.send(command, {
@@ -96,7 +96,7 @@ async function readManagedSecret(reference: string, label: typeof CURRENT | type
   }
 }
 
-/** Reads a secret and validates its JSON. @throws SecretUnavailable that names the wrong members, without values. */
+/** Reads and validates a JSON secret. @throws SecretUnavailable that names the invalid fields, but not their values. */
 export async function readJsonSecret<Schema extends z.ZodType>(
   reference: string,
   schema: Schema,
@@ -104,7 +104,7 @@ export async function readJsonSecret<Schema extends z.ZodType>(
   return parseSecret(await readSecret(reference), { reference, schema });
 }
 
-/** As `readJsonSecret`, the value before the newest one. @returns undefined when there is none. */
+/** Like `readJsonSecret`, but reads the previous version. @returns undefined if there is none. */
 export async function readPreviousJsonSecret<Schema extends z.ZodType>(
   reference: string,
   schema: Schema,
@@ -126,7 +126,7 @@ function parseSecret<Schema extends z.ZodType>(
   const parsed = schema.safeParse(value);
   if (parsed.success) return parsed.data;
   const issues = describeIssues(parsed.error.issues);
-  throw new SecretUnavailable(`secret ${reference} has not the shape it must have: ${issues}`);
+  throw new SecretUnavailable(`secret ${reference} does not match its schema: ${issues}`);
 }
 
 const pairSecret = z.strictObject({
@@ -136,18 +136,21 @@ const pairSecret = z.strictObject({
 
 const pairSecrets = z
   .strictObject({ current: pairSecret, previous: pairSecret.optional() })
-  // Callers are identified by this id: the previous secret must not be taken for the new one.
+  // The ids must differ, because the verifier looks up the key by id.
   .refine(({ current, previous }) => current.id !== previous?.id, { path: ['previous', 'id'] });
 
-/** The secrets that two clusters share to sign their calls. Callers sign with `current`; both are accepted, so that a rotation has no gap. */
+/**
+ * The shared secrets that sign calls between two services. Callers sign with `current`. Both are accepted, so rotation
+ * causes no downtime.
+ */
 export type PairSecrets = z.infer<typeof pairSecrets>;
 
-/** Makes the first secret for a pair of clusters. @param pair its name, for example `webhead-dbwriter`. */
+/** Creates the initial secret for a pair of services. @param pair its name, for example `webhead-dbwriter`. */
 export function createPairSecrets(pair: string): PairSecrets {
   return { current: { id: `${pair}-1`, key: randomBytes(PAIR_KEY_BYTES).toString('hex') } };
 }
 
-/** Reads the secret of a pair of clusters. @throws SecretUnavailable */
+/** Reads the shared secrets of a pair of services. @throws SecretUnavailable */
 export function readPairSecrets(reference: string): Promise<PairSecrets> {
   return readJsonSecret(reference, pairSecrets);
 }

@@ -1,11 +1,11 @@
-/** Ids that no other process ever makes, for log lines and requests. */
+/** Generates globally unique ids for log lines and requests. */
 
 import { randomBytes } from 'node:crypto';
 
-/** Enough for a thousand million processes: two get the same prefix with a probability below one in a million. */
+/** Keeps the collision probability below one in a million across a billion processes. */
 const PREFIX_BYTES = 10;
 
-/** @returns a function that makes ids: letters, digits and one `-`. They are unique, not secret: a counter follows a random prefix. */
+/** Returns an id generator. An id is a random prefix, a hyphen and a counter, so it is unique but predictable. */
 export function createIdSource(): () => string {
   const prefix = randomBytes(PREFIX_BYTES).toString('hex');
   let made = 0;

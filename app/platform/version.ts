@@ -1,29 +1,29 @@
-/** Which release this process runs. */
+/** Reads the version of the running release. */
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export interface ReleaseVersion {
   readonly version: string;
-  /** Commit of the sources, from the release's label; `unknown` where it has none. */
+  /** The source commit from the release's `commit` file, or `unknown` if that is missing. */
   readonly commit: string;
   readonly source: string;
-  /** Hash of the release's contents, which is in the name of its image. */
+  /** The release's content hash, which is also part of its image name. */
   readonly release: string;
 }
 
-// Set when a release is bundled; undefined when a file is run by itself.
+// Defined by the bundler. Undefined when running from source.
 declare const RELEASE_CONTENT: Omit<ReleaseVersion, 'commit'> | undefined;
 
-/** The release of this process; `development` where it runs from the sources. */
+/** Returns the running release's version, or `development` when running from source. */
 export function readReleaseVersion(): ReleaseVersion {
   if (typeof RELEASE_CONTENT === 'undefined')
     return { version: 'development', commit: 'development', source: 'picl-idp', release: 'development' };
-  // Not in the bundle, since many commits give the same bytes.
+  // The commit is stored outside the bundle, because many commits produce an identical bundle.
   return { ...RELEASE_CONTENT, commit: readLabel(join(import.meta.dirname, 'commit')) };
 }
 
-/** What `/__version__` answers. */
+/** Formats the `/__version__` response body. */
 export function versionText({ version, commit, source, release }: ReleaseVersion): string {
   return `${JSON.stringify({ version, commit, source, release }, null, 2)}\n`;
 }

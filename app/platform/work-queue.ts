@@ -13,12 +13,12 @@ export class ClientQueueFull extends QueueFull {
 export interface WorkQueue {
   /**
    * Runs the work when a slot is free.
-   * @param signal drops the work while it waits
-   * @param client jobs without one share a first-in, first-out queue to which `waitingPerClientMax` does not apply
+   * @param signal cancels the job while it is queued
+   * @param client jobs without a client share a FIFO queue that is exempt from `waitingPerClientMax`
    * @throws QueueFull
    */
   run<Result>(work: () => Promise<Result>, signal?: AbortSignal, client?: string): Promise<Result>;
-  /** How much work has not begun. */
+  /** The number of queued jobs. */
   waiting(): number;
 }
 
@@ -28,7 +28,7 @@ interface WorkQueueOptions {
   readonly waitingMax: number;
   /** @default waitingMax */
   readonly waitingPerClientMax?: number;
-  /** Work that cannot begin by then is refused. */
+  /** A job is rejected after waiting this long. */
   readonly waitMsMax: number;
 }
 
@@ -53,7 +53,7 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
 
   const overShare = (client: string | undefined): QueueFull =>
     client === undefined
-      ? new QueueFull(`more than ${waitingMax} wait`)
+      ? new QueueFull(`more than ${waitingMax} jobs are queued`)
       : new ClientQueueFull('the client has more than its share of the queue');
 
   /** @throws QueueFull when the client may not add a job */
@@ -63,13 +63,13 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
     if (waiting < waitingMax) return;
     const [longest, jobs = []] = [...queues].sort(([, one], [, other]) => other.length - one.length)[0] ?? [];
     const newest = jobs.at(-1);
-    if (newest === undefined || jobs.length <= own + 1) throw new QueueFull(`more than ${waitingMax} wait`);
+    if (newest === undefined || jobs.length <= own + 1) throw new QueueFull(`more than ${waitingMax} jobs are queued`);
     remove(longest, newest);
     newest.reject(overShare(longest));
   };
 
   const acquireSlot = async (signal: AbortSignal | undefined, client: string | undefined): Promise<void> => {
-    if (signal?.aborted === true) throw new QueueFull('nobody waits for it any more');
+    if (signal?.aborted === true) throw new QueueFull('the job was aborted');
     if (running < runningMax) {
       running += 1;
       return;
@@ -80,7 +80,7 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
       if (remove(client, job)) job.reject(new QueueFull(reason));
     };
     const timer = setTimeout(() => leave(`waited ${waitMsMax} ms`), waitMsMax);
-    const onAbort = () => leave('nobody waits for it any more');
+    const onAbort = () => leave('the job was aborted');
     signal?.addEventListener('abort', onAbort, { once: true });
     const jobs = queues.get(client) ?? [];
     jobs.push(job);

@@ -1,25 +1,28 @@
-/** The bodies and headers of answers, written as text: JSON has no number that keeps both decimals of a time. */
+/**
+ * Builds storage responses. JSON is assembled as text, because JSON.stringify would drop the trailing zeros of
+ * timestamps.
+ */
 
 import type { FastifyReply } from 'fastify';
 import type { StoredRecord } from './store/lists.ts';
 import { timeText } from './times.ts';
 
-/** Where clients read the time of the last change of what they asked for. */
+/** The header with the last-modified time of the requested resource. */
 export const LAST_MODIFIED = 'x-last-modified';
-/** Clients take it for the server's clock when they decide whose change is newer. */
+/** The header with the server's time, which clients use to resolve conflicts. */
 export const TIMESTAMP = 'x-weave-timestamp';
 
-/** Answers with text of JSON. Phones fail without the time of the last change, whatever they asked. */
+/** Sends serialized JSON. Mobile clients fail on any response without `X-Last-Modified`. */
 export function answerJson(reply: FastifyReply, lastModified: number, body: string): FastifyReply {
   return reply.header(LAST_MODIFIED, timeText(lastModified)).type('application/json').send(body);
 }
 
-/** Answers a write: its time is also that of the answer. */
+/** Sends the response to a write, using the write's timestamp as the server time too. */
 export function answerChange(reply: FastifyReply, time: number, body: string): FastifyReply {
   return answerJson(reply.header(TIMESTAMP, timeText(time)), time, body);
 }
 
-/** An object of values that are JSON already. */
+/** Builds a JSON object from already serialized values. */
 export function jsonObject(members: Iterable<readonly [string, string | number]>): string {
   return `{${Array.from(members, ([name, value]) => `${JSON.stringify(name)}:${value}`).join(',')}}`;
 }

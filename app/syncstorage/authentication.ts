@@ -1,4 +1,4 @@
-/** Who asks: the user of a token that a token server signed for this node, under the Hawk MAC that the token's key makes. */
+/** Authenticates storage requests by verifying the token server's token and the request's Hawk MAC. */
 
 import type { FastifyRequest } from 'fastify';
 import { LRUCache } from 'lru-cache';
@@ -10,9 +10,12 @@ import type { NodeSecret, NodeSecretsReader } from './node-secrets.ts';
 import { StorageRefused } from './refused.ts';
 import type { RevokedUsers } from './store/revoked-users.ts';
 
-/** Tokens last an hour or so: of 1,000 people with some devices each, none is checked twice. */
+/** Token cache size. Tokens last about an hour, so this covers 1,000 users with several devices each. */
 const TOKENS_KNOWN_MAX = 5000;
-/** What a revoked token may not do. Reading and deleting add nothing to the disk, and the purge deletes with such a token. */
+/**
+ * The methods denied to revoked tokens. Reads and deletes use no disk space, and the purge job deletes with such
+ * tokens.
+ */
 const UPLOADS: ReadonlySet<string> = new Set(['PUT', 'POST']);
 
 interface KnownToken {
@@ -20,9 +23,9 @@ interface KnownToken {
   /** Seconds since the epoch. */
   readonly expires: number;
   readonly key: Buffer;
-  /** What signed it; a node may lose a secret. */
+  /** The secret that signed the token. The cache entry is invalid once that secret is removed. */
   readonly signedBy: NodeSecret;
-  /** The address that clients sign with it. */
+  /** The node address that the client's MAC covers. */
   readonly address: { readonly host: string; readonly port: number; readonly prefix: string };
 }
 
@@ -35,8 +38,9 @@ interface AuthenticationOptions {
 }
 
 /**
- * @returns a function that finds the uid of the user who signed a request. It throws StorageRefused 401 with the reason, for the log. Call it before the
- * body is read, and again once there is a body: then it verifies the payload hash, and notices a revocation during the upload.
+ * Returns a function that authenticates a request and resolves to its uid, or throws StorageRefused 401. Call it before
+ * reading the body and again afterwards. The second call verifies the payload hash and detects a revocation during the
+ * upload.
  */
 export function createAuthentication(options: AuthenticationOptions): (request: FastifyRequest) => Promise<number> {
   const { secrets, revoked, now } = options;
@@ -65,11 +69,11 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
     const { uid, expires, key, address } = await tokenOf(header.id);
     if (expires <= now() / 1000) throw unauthorized('the token has expired');
     const { method = '', url: path = '' } = raw;
-    // A proxy may take the node's path off; clients have signed it.
+    // Restore the path prefix, which clients sign but a proxy may strip.
     const { host, port, prefix } = address;
     const resource = path.startsWith(`${prefix}/`) ? path : prefix + path;
     if (!verifyHawkMac(key, header, { method, resource, host, port }))
-      throw unauthorized('the signature is not that of this request: is the public URL the one that clients use?');
+      throw unauthorized('the signature does not match the request: check that clients use the configured public URL');
     if (!isSignedBody(header.hash, { contentType: headers['content-type'] ?? '', body }))
       throw unauthorized('the body does not match the payload hash in the Hawk header');
     if (UPLOADS.has(method) && revoked?.has(uid) === true)
@@ -87,7 +91,9 @@ function isSignedBody(
   return hash === undefined || hash === '' || !isRead || verifyHawkPayload(hash, { contentType, body });
 }
 
-/** @returns the token as a secret opens it, if possible one for the address that the token names: nodes may share a secret */
+/**
+ * Verifies the token against each secret. Nodes may share a secret, so a match for the token's own node is preferred.
+ */
 function openWith(id: string, secrets: readonly NodeSecret[]) {
   const opened = secrets.flatMap((signedBy) => {
     const token = openServiceToken(id, signedBy.secret);

@@ -1,11 +1,14 @@
-/** Checks the signature of a dbwriter's call before its body is read, so that nobody without the secret makes the service hold a body. */
+/**
+ * Checks the signature of a dbwriter's call before reading its body, so that unauthenticated callers cannot consume
+ * memory.
+ */
 
 import type { FastifyRequest } from 'fastify';
 import { parseHawkHeader } from '../platform/hawk/header.ts';
 import { portOf, verifyHawkMac } from '../platform/hawk/mac.ts';
 import type { ServiceCalls } from './service-calls.ts';
 
-/** The route checks the time and the hash of the body afterwards. @returns what is wrong, if anything */
+/** The route checks the timestamp and payload hash afterwards. @returns the error message, if any */
 export function signatureErrorOf(request: FastifyRequest, { url, secrets }: ServiceCalls): string | undefined {
   const header = parseHawkHeader(request.headers.authorization ?? '');
   if (header === undefined) return 'no Hawk signature';

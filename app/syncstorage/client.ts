@@ -1,31 +1,37 @@
-/** The dbwriters' client of the storage service. */
+/** The client that dbwriters use to call the storage service. */
 
 import * as z from 'zod';
 import { NeighbourUnavailable, type ServiceCaller } from '../platform/service-call/caller.ts';
 import { userKeyed } from '../platform/user-keyed.ts';
 
-/** Paths of the calls. */
+/** Paths of the internal API. */
 export const STORAGE_CALLS = { usage: '/v1/usage', deletion: '/v1/deletion', revocation: '/v1/revocation' } as const;
 
-/** An account has a user for each program that stores data of its own. */
+/** An account has one storage user per application that stores separate data. */
 const USERS_MAX = 16;
 const storageUser = z.strictObject({ uid: z.int().positive(), node: z.string() });
 export const callInput = z.strictObject({ users: z.array(storageUser).max(USERS_MAX) });
-/** The answer where some of the users are another node's. */
+/** The status code returned if any of the users belongs to another node. */
 export const OF_ANOTHER_NODE = 409;
-/** What is stored, by collection. */
+/** Stored bytes per collection. */
 const usageAnswer = z.object({ collections: userKeyed(z.string(), z.int().nonnegative()) });
 
-/** A user's number, and the address of the storage node that the user was given. */
+/** A user's uid and assigned storage node. */
 export type StorageUser = z.infer<typeof storageUser>;
 
-/** Each method throws NeighbourUnavailable when the service does not answer. */
+/** Every method throws NeighbourUnavailable if the service does not respond. */
 export interface StorageClient {
-  /** Bytes that users store together, by collection; undefined when some of the users are another node's. */
+  /** Returns the users' total bytes per collection, or undefined if any user belongs to another node. */
   usage(users: readonly StorageUser[]): Promise<Readonly<Record<string, number>> | undefined>;
-  /** Deletes all data of users, who can store new ones at once. @returns false, with nothing deleted, when some are another node's */
+  /**
+   * Deletes all of the users' data. They can upload again immediately.
+   * @returns false, without deleting anything, if any user belongs to another node
+   */
   deleteData(users: readonly StorageUser[]): Promise<boolean>;
-  /** From now on the tokens of these users cannot store anything. @returns false, with nothing changed, when some are another node's */
+  /**
+   * Blocks further uploads with these users' tokens.
+   * @returns false, without changing anything, if any user belongs to another node
+   */
   revoke(users: readonly StorageUser[]): Promise<boolean>;
 }
 
@@ -33,7 +39,7 @@ export function createStorageClient(caller: ServiceCaller): StorageClient {
   const call = async (path: string, users: readonly StorageUser[]) => {
     const { statusCode, body } = await caller.call(path, { users });
     if (statusCode === OF_ANOTHER_NODE) return undefined;
-    if (statusCode !== 200) throw new NeighbourUnavailable(`the storage service refused ${path} with ${statusCode}`);
+    if (statusCode !== 200) throw new NeighbourUnavailable(`the storage service rejected ${path} with ${statusCode}`);
     return usageAnswer.parse(body).collections;
   };
   return {

@@ -1,4 +1,4 @@
-/** Settings of the storage service. */
+/** Configuration schema of the storage service. */
 
 import * as z from 'zod';
 import {
@@ -17,20 +17,20 @@ const SYNCSTORAGE_SETTINGS = z
   .strictObject({
     ...serviceSettings('SYNCSTORAGE'),
     SYNCSTORAGE_PUBLIC_URL: httpUrl.describe(
-      'the address of the storage node as tokens have it: clients sign its host, port and path',
+      'storage node URL as it appears in tokens; clients sign its host, port and path',
     ),
-    SYNCSTORAGE_SQLITE_FILE: absolutePath.describe('the records of all users'),
+    SYNCSTORAGE_SQLITE_FILE: absolutePath.describe("SQLite database with all users' records"),
     SYNCSTORAGE_SIGNING_SECRET: secretReference.describe(
-      'the secrets that token servers share with storage nodes; only those of this node are used',
+      "secrets that token servers share with storage nodes; only this node's are used",
     ),
     SYNCSTORAGE_URL: httpUrl
       .optional()
-      .describe('how dbwriters reach the service: host and port are under their signature; unset: they do not call'),
-    SYNCSTORAGE_DBWRITER_SECRET: secretReference.optional().describe('shared with the dbwriters'),
+      .describe('URL that dbwriters call, whose host and port they sign; if unset, the internal API is disabled'),
+    SYNCSTORAGE_DBWRITER_SECRET: secretReference.optional().describe('secret shared with the dbwriters'),
     SYNCSTORAGE_QUOTA_MIB: integerFrom(1, 1_000_000)
       .optional()
       .describe(
-        'how much a user may store, where a record counts as 200 bytes more than its payload. None by default, since no client tells people that they are over it',
+        'quota per user, counting each record as its payload plus 200 bytes. Unlimited by default, because no client shows quota errors to the user',
       ),
   })
   .check((payload) => {
@@ -38,12 +38,12 @@ const SYNCSTORAGE_SETTINGS = z
     const need = needOf(payload);
     checkTlsFiles('SYNCSTORAGE', value, need);
     if ((value.SYNCSTORAGE_URL === undefined) !== (value.SYNCSTORAGE_DBWRITER_SECRET === undefined))
-      need('SYNCSTORAGE_URL', 'goes with SYNCSTORAGE_DBWRITER_SECRET');
+      need('SYNCSTORAGE_URL', 'must be set together with SYNCSTORAGE_DBWRITER_SECRET');
   });
 
 export type SyncstorageConfig = Readonly<z.infer<typeof SYNCSTORAGE_SETTINGS>>;
 
-/** @throws one ConfigError that names every fault. */
+/** @throws ConfigError that lists every invalid setting. */
 export function readSyncstorageConfig(environment: Environment): SyncstorageConfig {
   return readConfig('SYNCSTORAGE_', SYNCSTORAGE_SETTINGS, environment);
 }

@@ -1,4 +1,4 @@
-/** Bounds the connections of the storage service, and what a client without a token can make each of them hold. */
+/** Limits the storage service's connections, and the memory that an unauthenticated client can use on each. */
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -19,14 +19,14 @@ interface Connection {
   readonly site: string | undefined;
   /** Requests without a finished response. */
   requests: number;
-  /** Those of them that are authenticated. */
+  /** The number of unfinished requests that are authenticated. */
   admitted: number;
-  /** The number of the last event on it, counted over all connections. */
+  /** The sequence number of this connection's last activity, for LRU eviction. */
   lastUse: number;
 }
 
 export interface Connections {
-  /** Keeps a connection from being closed to make room, until the returned function is called. */
+  /** Protects a connection from eviction until the returned function is called. */
   protect(socket: Socket): () => void;
 }
 

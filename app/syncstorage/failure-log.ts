@@ -1,10 +1,10 @@
-/** Logs the failures that clients see, at a rate that no client can raise. */
+/** Logs failed requests with a rate limit, so that clients cannot flood the log. */
 
 import type { FastifyRequest } from 'fastify';
 import type { Log } from '../platform/log.ts';
 import { createRateLimit } from '../platform/rate-limit.ts';
 
-/** For each user and status, and for each reason of failures without a user. */
+/** Applies per user and status, or per reason for unauthenticated requests. */
 const LINES = { burst: 10, perMinute: 2, keysMax: 5000 };
 const SUMMARY_AFTER_MS = 60_000;
 

@@ -1,6 +1,6 @@
 /**
- * Bounds garbage. By itself V8 lets 64 MB of dead buffers pile up, and lets the heap grow to several times its live size, so large
- * requests would take the process past 200 MB although little of that is in use.
+ * Triggers garbage collection to bound memory use. By default V8 accumulates 64 MB of dead buffers and lets the heap
+ * grow to several times its live size, so large requests would push the process past 200 MB.
  */
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
@@ -10,7 +10,7 @@ const GROWTH_BYTES_MAX = 16_777_216;
 /** Reading the heap's size costs as much as a database query, and little can be allocated in this time. */
 const CHECK_EVERY_MS = 1;
 
-/** @returns a function to call wherever much may have been allocated. */
+/** @returns a function to call after potentially large allocations. */
 export function createGarbageBound(): () => void {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as NodeJS.GCFunction;
@@ -18,7 +18,7 @@ export function createGarbageBound(): () => void {
     const { used_heap_size: heap, external_memory: buffers } = getHeapStatistics();
     return heap + buffers;
   };
-  /** The least that was in use since the last full collection. */
+  /** The lowest memory use since the last full collection. */
   let floor = usedBytes();
   let checkAt = 0;
   return () => {

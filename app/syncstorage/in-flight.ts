@@ -1,13 +1,13 @@
 /**
- * Bounds the requests in flight and the bytes that they hold, per user and in total. A user over the per-user bound is rejected.
- * At the total bound, a request that waits for its client is ended: the oldest one of the users who hold the most. So slow clients cannot
- * lock others out, and a few accounts cannot end the ordinary uploads of others.
+ * Limits in-flight requests and their buffered bytes, per user and in total. A request over the per-user limit is
+ * rejected. At the total limit, the service evicts the oldest request of the heaviest users that is waiting for its
+ * client. Slow clients therefore cannot lock others out, and a few accounts cannot evict other users' ordinary uploads.
  */
 
 import { BOUNDS } from './limits.ts';
 import { type StorageRefused, unavailable } from './refused.ts';
 
-/** A request that holds no more than this is never ended to free bytes. All of them together hold half of the total at most. */
+/** Requests up to this size are never evicted to free memory. Together they hold at most half of the total. */
 const SMALL_BYTES = BOUNDS.bytes / BOUNDS.requests / 2;
 
 /** One request's share. After `release` or an eviction, its methods do nothing. */
@@ -23,7 +23,7 @@ export interface Slot {
   release(): void;
 }
 
-/** @param evict ends the request, whose slot is released by then. @throws StorageRefused 503 */
+/** @param evict aborts the request after its slot has been released. @throws StorageRefused 503 */
 export type Admit = (uid: number, evict: (refusal: StorageRefused) => void) => Slot;
 
 interface Usage {

@@ -1,4 +1,7 @@
-/** The limits that clients are told, and held to. Clients keep to smaller ones where a name is missing, so none is left out. */
+/**
+ * The limits that the storage service advertises and enforces. All are listed, because clients assume a lower value for
+ * a missing one.
+ */
 
 export const LIMITS = {
   max_post_bytes: 2_621_440,
@@ -11,7 +14,10 @@ export const LIMITS = {
 
 const MIB = 1_048_576;
 
-/** Bounds that clients are not told, because they stay far below them. A device has one or two requests in flight. */
+/**
+ * Internal limits. They are not advertised, because a device has only one or two requests in flight and stays far below
+ * them.
+ */
 export const BOUNDS = {
   connections: 512,
   /** Authenticated requests in flight. Fewer than connections, so that there is always an idle connection to close. */

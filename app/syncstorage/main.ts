@@ -1,4 +1,4 @@
-/** The process of the storage service. */
+/** Entry point of the storage service. */
 
 import { signingSecretSchema } from '../assignments/signing-secret.ts';
 import { listeningPort, tlsFiles } from '../platform/http-server.ts';

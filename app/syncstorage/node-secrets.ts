@@ -1,23 +1,25 @@
-/** The secrets of this storage node, read again now and then, so that a new one needs no restart and a compromised one ends. */
+/**
+ * Caches this storage node's secrets and reloads them periodically, so that rotation and revocation need no restart.
+ */
 
 import { secretsOf } from '../assignments/node-secrets.ts';
 import type { SigningSecret } from '../assignments/signing-secret.ts';
 import type { Log } from '../platform/log.ts';
 
 const FRESH_MS = 10_000;
-/** How often a token of unknown origin may have them read. */
+/** Minimum interval between reloads triggered by unrecognized tokens. */
 const RENEWED_EVERY_MS = 1000;
 
-/** A secret, and the address for which it signs tokens. */
+/** A token signing secret and the node address for which it is valid. */
 export interface NodeSecret {
   readonly node: string;
   readonly secret: string;
 }
 
 export interface NodeSecretsReader {
-  /** Every secret that a token may be signed with. @throws what reading them throws, as long as it has never succeeded */
+  /** Returns all valid secrets. @throws the read error, if the secrets have never been read successfully */
   current(): Promise<readonly NodeSecret[]>;
-  /** The same, for a token that none of them signed. */
+  /** Like `current`, but with a shorter cache lifetime. Use it when no current secret matches a token. */
   renewed(): Promise<readonly NodeSecret[]>;
 }
 
@@ -25,7 +27,7 @@ interface NodeSecretsOptions {
   /** The addresses of the node. */
   readonly nodes: readonly string[];
   readonly readSecret: () => Promise<SigningSecret>;
-  /** ms; need not be the time of day */
+  /** A clock in ms, which may be monotonic. */
   readonly now: () => number;
   readonly log: Log;
 }
@@ -39,9 +41,9 @@ export function createNodeSecrets({ nodes, readSecret, now, log }: NodeSecretsOp
       const { nodeSecrets } = await readSecret();
       known = nodes.flatMap((node) => secretsOf(nodeSecrets, node).map((secret) => ({ node, secret })));
     } catch (error) {
-      // Phones that are told 401 forget what they had synced, so nobody is refused before there is anything to compare with.
+      // Fail rather than return no secrets, because a 401 makes mobile clients discard their sync state.
       if (known === undefined) throw error;
-      log.error({ err: error }, 'the secrets of storage nodes cannot be read: the last known ones go on');
+      log.error({ err: error }, 'failed to reload the storage node secrets: using the cached ones');
     } finally {
       readAt = now();
       reading = undefined;

@@ -1,12 +1,12 @@
-/** A request that is refused: its status, and the number that clients know the reason by. */
+/** Errors of the storage API, each with an HTTP status and a Sync protocol error code. */
 
-/** Numbers in the bodies of errors. `other` stands for all reasons without one of their own. */
+/** The numeric codes sent as error bodies. `other` covers errors without a specific code. */
 export const REASONS = { other: 0, invalidRecord: 8, overQuota: 14, tooLarge: 17 } as const;
 
 interface Refusal {
   readonly statusCode: number;
   readonly reason?: keyof typeof REASONS;
-  /** Time of the last change of what was asked for, where a client goes on from it. */
+  /** The resource's last-modified time, for responses in which the client needs it. */
   readonly lastModified?: number;
 }
 
@@ -15,7 +15,7 @@ export class StorageRefused extends Error {
   readonly statusCode: number;
   readonly reason: keyof typeof REASONS;
   readonly lastModified: number | undefined;
-  /** @param message for the log: clients get the number alone. */
+  /** @param message only logged. Clients receive just the numeric code. */
   constructor(message: string, { statusCode, reason = 'other', lastModified }: Refusal) {
     super(message);
     this.statusCode = statusCode;
@@ -24,17 +24,17 @@ export class StorageRefused extends Error {
   }
 }
 
-/** A parameter, header or body that is not as the protocol has it. */
+/** Creates a 400 error for an invalid parameter, header or body. */
 export function badRequest(message: string, reason: keyof typeof REASONS = 'other'): StorageRefused {
   return new StorageRefused(message, { statusCode: 400, reason });
 }
 
-/** The client should try again shortly. Firefox on the desktop obeys `Retry-After` only with 503, so 429 is never used. */
+/** Creates a retryable 503 error. 429 is never used, because desktop Firefox honors `Retry-After` only with 503. */
 export function unavailable(message: string): StorageRefused {
   return new StorageRefused(message, { statusCode: 503 });
 }
 
-/** Clients ask for records that may not exist in every sync, so this is not logged as a failure. */
+/** Not logged as a failure, because every sync requests records that may not exist. */
 export class NoSuchRecord extends StorageRefused {
   constructor() {
     super('no such record', { statusCode: 404 });

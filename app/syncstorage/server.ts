@@ -17,28 +17,31 @@ import type { StorageHealth } from './store/health.ts';
 import { hundredthsOf, timeText } from './times.ts';
 import { registerUserRoutes } from './user-routes.ts';
 
-/** Clients that are told 503 without a time stay away for up to half an hour. */
+/** Without `Retry-After`, clients back off for up to 30 minutes after a 503. */
 const RETRY_AFTER_SECONDS = 10;
-/** Clients that are told 404 for one of these delete all that is stored. Only a proxy that changes paths sends them elsewhere than to a route. */
+/**
+ * A 404 for one of these paths makes clients wipe their server data. They fail to match a route only if a proxy
+ * rewrites paths.
+ */
 const ASKED_FIRST = /\/(?:info\/collections|storage\/(?:meta\/global|crypto\/keys))\/?(?:\?|$)/;
-/** A device may upload 2.5 MB at once, by a slow connection too: what takes longer than this would be sent again and again. */
+/** Allows a 2.5 MB upload over a slow connection. A client would retry a timed-out upload indefinitely. */
 const REQUEST_MS_MAX = 120_000;
 const HEALTH_LOG_EVERY_MS = 10_000;
-/** Of the dbwriters' calls. Uploads have their own limit. */
+/** Body limit for dbwriter calls. Uploads have a separate limit. */
 const CALL_BYTES_MAX = 65_536;
 
 interface ServerOptions extends StorageServerOptions {
   readonly log: Log;
   readonly health: StorageHealth;
-  /** Called wherever much may have been allocated. */
+  /** Triggers garbage collection if needed. Called after potentially large allocations. */
   readonly boundGarbage: () => void;
-  /** Finds the uid of whoever signed a request. */
+  /** Authenticates a request and returns its uid. */
   readonly authenticate: (request: FastifyRequest) => Promise<number>;
   /** The addresses of the node, the current one last. */
   readonly addresses: readonly string[];
   /** ms since the epoch */
   readonly now: () => number;
-  /** Undefined: no service of ours may call. */
+  /** Settings of the internal API, or undefined to disable it. */
   readonly serviceCalls?: ServiceCalls | undefined;
   readonly drainMs: number;
   readonly tls?: HttpServerOptions['tls'];
@@ -78,7 +81,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   });
   app.addHook('onSend', (request, reply, _payload, done) => {
     if (hasCostlyRest(request)) reply.header('connection', 'close');
-    // The unread rest of a body takes time and leaves garbage, too.
+    // Discarding an unread body also costs time and memory.
     if (!request.raw.complete && 'content-length' in request.headers) paceBody(request.raw);
     if (!reply.hasHeader(TIMESTAMP)) {
       const lastModified = Math.round(100 * Number(reply.getHeader(LAST_MODIFIED) ?? 0));
@@ -128,7 +131,10 @@ function unknownPath({ url }: FastifyRequest, addresses: readonly string[]): Sto
     : new StorageRefused('no such path', { statusCode: 404 });
 }
 
-/** Node discards the unread rest of a body, so that the client gets to read the response. That is cheap only for a plain body of allowed size. */
+/**
+ * Whether the unread remainder of the body is chunked or oversized. Node drains it so that the client can read the
+ * response, which is expensive in those cases.
+ */
 function hasCostlyRest({ raw, headers }: FastifyRequest): boolean {
   const isCostly = 'transfer-encoding' in headers || Number(headers['content-length']) > LIMITS.max_request_bytes;
   return isCostly && !raw.complete;
@@ -141,7 +147,10 @@ function failureOf(thrown: unknown): Failure | undefined {
   return { statusCode, reason, error: statusCode >= 500 && !(thrown instanceof StorageRefused) ? thrown : undefined };
 }
 
-/** A single 500 keeps Firefox away for up to half an hour, and 503 with a time for that time: whatever fails is tried again soon. */
+/**
+ * Maps an error to a response. Server errors become 503 with `Retry-After`, because a single 500 makes Firefox back off
+ * for up to 30 minutes.
+ */
 function asRefusal(thrown: unknown): StorageRefused {
   if (thrown instanceof StorageRefused) return thrown;
   const { statusCode = 503, message } = thrown as { statusCode?: number; message: string };

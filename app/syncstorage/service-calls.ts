@@ -1,4 +1,7 @@
-/** What dbwriters ask of the storage service, for the owner of an account: how much users store, to delete it, and to refuse their uploads. */
+/**
+ * The storage service's internal API, which dbwriters call to get an account's usage, delete its data and revoke its
+ * uploads.
+ */
 
 import type { FastifyError, FastifyInstance } from 'fastify';
 import type { Log } from '../platform/log.ts';
@@ -12,11 +15,11 @@ import type { StorageWriter } from './store/writer.ts';
 const RETRY_AFTER_SECONDS = 5;
 
 export interface ServiceCalls {
-  /** This service's URL as its callers configure it. */
+  /** This service's URL as configured on its callers. */
   readonly url: string;
   /** Shared with the dbwriters. */
   readonly secrets: PairSecrets;
-  /** @default - revocations are answered with 404 */
+  /** @default - revocation calls get 404 */
   readonly revoked?: RevokedUsers;
 }
 
@@ -30,7 +33,9 @@ interface ServiceCallOptions extends ServiceCalls {
   readonly now: () => number;
 }
 
-/** Registers the calls. They have parsers and errors of their own, as between services. */
+/**
+ * Registers the routes in a separate Fastify scope, with the body parser and error format of service-to-service calls.
+ */
 export function registerServiceCalls(app: FastifyInstance, options: ServiceCallOptions): void {
   const { url, secrets, revoked, reader, writer, addresses, now, log } = options;
   app.register(async (calls) => {

@@ -1,4 +1,7 @@
-/** Times of the storage protocol: whole hundredths of a second since 1970, so that none is compared as a fraction. */
+/**
+ * Sync protocol timestamps, represented as integer hundredths of a second since the epoch to avoid floating-point
+ * comparisons.
+ */
 
 const DIGITS = /^(\d{1,15})(?:\.(\d+))?$/;
 
@@ -7,12 +10,12 @@ export function hundredthsOf(ms: number): number {
   return Math.floor(ms / 10);
 }
 
-/** Seconds with two decimals, as headers and bodies have them. */
+/** Formats a timestamp as seconds with two decimals, for headers and bodies. */
 export function timeText(time: number): string {
   return `${Math.floor(time / 100)}.${String(time % 100).padStart(2, '0')}`;
 }
 
-/** Reads seconds, of which further decimals are cut off. @returns undefined for what is no decimal number from 0 on */
+/** Parses seconds, truncated to two decimals. @returns undefined unless the text is a non-negative decimal number */
 export function parseTime(text: string): number | undefined {
   const [, seconds, decimals = ''] = DIGITS.exec(text) ?? [];
   if (seconds === undefined) return undefined;

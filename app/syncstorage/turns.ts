@@ -28,7 +28,7 @@ export function createTurns(afterStep: () => void): TakeTurn {
     else setImmediate(pass, uid);
   };
   const loop = createLoopShare();
-  /** @returns undefined if it is the user's turn at once */
+  /** @returns undefined if the user has no work in progress, so the caller can start immediately */
   const enqueue = (uid: number) => {
     const queue = queues.get(uid);
     if (queue === undefined) return void queues.set(uid, []);

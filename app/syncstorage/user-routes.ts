@@ -1,4 +1,7 @@
-/** Serves the routes of users' data: authenticates a request, admits it, reads its body, and runs its handler in the user's turn. */
+/**
+ * The request pipeline for user routes: authenticate, apply the in-flight limits, read the body, and run the handler on
+ * the user's queue.
+ */
 
 import type { IncomingMessage } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
@@ -16,7 +19,7 @@ import type { Steps } from './store/steps.ts';
 import { createTurns } from './turns.ts';
 
 const UID = /^\d{1,10}$/;
-/** Firefox for iOS before version 20 crashes on answers whose header names are in lower case, as they always are in HTTP/2. */
+/** Firefox for iOS before version 20 crashes on lowercase response header names, which HTTP/2 always uses. */
 const CRASHING_CLIENT = /^Firefox-iOS-Sync\/(?:[1-9]|1\d)\./;
 const METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'PATCH', 'OPTIONS'] as const;
 /** A longer response is converted to bytes: Node would hold both the string and a copy until the client has read it. */
@@ -53,7 +56,7 @@ export function registerUserRoutes(app: FastifyInstance, options: UserRouteOptio
           url,
           // Before the body is read: a rejected request holds no memory.
           onRequest: (request) => identify(request, options),
-          // Not async: fastify would wait for each answer to be sent.
+          // Not async, because Fastify would then wait for each response to be sent.
           handler: (request, reply) => void serve(request, reply, handle).catch((error) => reply.send(error)),
           onSend: holdResponse,
         });
@@ -87,7 +90,7 @@ function createServing({ authenticate, writer, connections, report, boundGarbage
     const abort = (refusal: StorageRefused) => {
       slot.release();
       resolve(refusal);
-      // An upload that is still arriving gets the refusal as its response.
+      // An upload that is still arriving gets the error as its response.
       if (!response.headersSent) return;
       report({ request, reason: refusal.message });
       socket.destroy();

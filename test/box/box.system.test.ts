@@ -1,4 +1,7 @@
-/** The box as a person starts it: what it prints, keeps, refuses and survives. Slow: it starts whole boxes. */
+/**
+ * System tests for the box's startup, output, option validation and crash recovery. Slow, because they start real
+ * boxes.
+ */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes, X509Certificate } from 'node:crypto';
@@ -21,7 +24,7 @@ const PASSWORD = 'a password of the box';
 const address = () => `box-${randomBytes(6).toString('hex')}@example.org`;
 const clientOf = ({ accountsUrl }: TestBox) => createAccountsClient({ url: accountsUrl });
 
-describe('a box at its first start', () => {
+describe('a box on its first start', () => {
   let box: TestBox;
   beforeAll(async () => {
     box = await startBox();
@@ -42,7 +45,7 @@ describe('a box at its first start', () => {
     for (const line of others) expect(JSON.parse(line)).toHaveProperty('msg');
   });
 
-  test('keeps its folder and every secret to its owner', async () => {
+  test('makes its data folder and secrets private to the owner', async () => {
     const modeOf = async (...path: string[]) => ((await stat(join(box.dataFolder, ...path))).mode & 0o777).toString(8);
     expect(await modeOf()).toBe('700');
     expect(await modeOf('secrets')).toBe('700');
@@ -63,7 +66,7 @@ describe('a box at its first start', () => {
     expect(await modeOf('records.sqlite')).toBe('600');
   });
 
-  test('runs each role in a process of its own, webheads on each core, on loopback', async () => {
+  test('runs each role in a separate process, and several webhead processes', async () => {
     const commands = (await box.processes()).map(({ command }) => /(\S+)\.js/.exec(command)?.[1]?.split('/').at(-1));
     const count = (name: string) => commands.filter((command) => command === name).length;
     const single = ['keysigner', 'dbwriter', 'mail-sink', 'stretcher', 'tokenserver', 'syncstorage'];
@@ -71,22 +74,22 @@ describe('a box at its first start', () => {
     expect(count('webhead')).toBeGreaterThanOrEqual(2);
   });
 
-  test('refuses a second box on its folder, and goes on', async () => {
+  test('rejects a second box on its data folder and keeps running', async () => {
     const second = await runStart(['--data', box.dataFolder, '--port', '0', '--mail-port', '0']);
-    expect(second).toEqual({ code: 75, out: '', err: `another box runs on the data folder ${box.dataFolder}\n` });
+    expect(second).toEqual({ code: 75, out: '', err: `another box is running on the data folder ${box.dataFolder}\n` });
     expect((await fetch(`${box.accountsUrl}/__heartbeat__`)).status).toBe(200);
   });
 
-  test('refuses a port that is taken, by its number', async () => {
+  test('reports the number of a port that is in use', async () => {
     const { port } = new URL(box.accountsUrl);
     const folder = `${box.dataFolder}-second`;
     const second = await runStart(['--data', folder, '--port', port, '--mail-port', '0']);
     await rm(folder, { recursive: true });
-    expect(second).toEqual({ code: 75, out: '', err: `port ${port} cannot be used: another program has it\n` });
+    expect(second).toEqual({ code: 75, out: '', err: `port ${port} cannot be used: it is already in use\n` });
   });
 
   test.each(['mail-sink', 'keysigner', 'dbwriter', 'stretcher', 'webhead', 'tokenserver', 'syncstorage'])(
-    'starts %s again after a kill, where it was before',
+    'restarts a killed %s on the same port',
     async (role) => {
       const client = clientOf(box);
       const killed = (await box.processes()).find(({ command }) => command.includes(`/${role}.js`))?.pid ?? 0;
@@ -106,7 +109,7 @@ describe('a box at its first start', () => {
   );
 
   test(
-    'takes its processes along when it is killed, and the next one finds accounts, keys and secrets as they were',
+    'leaves no processes when killed, and keeps accounts, keys and secrets across the restart',
     async () => {
       const first = box;
       const { port } = new URL(first.accountsUrl);
@@ -118,7 +121,7 @@ describe('a box at its first start', () => {
       await first.kill();
       box = await startBox({ dataFolder: first.dataFolder, parameters: ['--port', port] });
       expect(box.accountsUrl).toBe(first.accountsUrl);
-      // People's tokens name it, and their Firefoxes go there.
+      // The storage URL must not change, because issued tokens contain it.
       expect(box.storageUrl).toBe(first.storageUrl);
       expect(await readSecrets(box.dataFolder)).toEqual(secretsBefore);
       expect(await clientOf(box).supportDocument()).toEqual(documentBefore);
@@ -129,7 +132,7 @@ describe('a box at its first start', () => {
   );
 
   test(
-    'leaves with 0 on SIGINT, and no process of it stays',
+    'exits with 0 on SIGINT and leaves no processes',
     async () => {
       const processes = await box.processes();
       expect(processes.length).toBeGreaterThanOrEqual(7);
@@ -140,7 +143,7 @@ describe('a box at its first start', () => {
   );
 });
 
-describe('a box on a terminal that is told to listen on another address', () => {
+describe('a box on a terminal with --listen', () => {
   let folder: string;
   let terminal: ChildProcess;
   let ended: Promise<number | null>;
@@ -162,24 +165,23 @@ describe('a box on a terminal that is told to listen on another address', () => 
     await rm(folder, { recursive: true });
   });
 
-  test('writes its log for people', () =>
-    expect(stripVTControlCharacters(printed)).toMatch(/INFO: keysigner: listening/));
+  test('pretty-prints its log', () => expect(stripVTControlCharacters(printed)).toMatch(/INFO: keysigner: listening/));
 
-  test('is found there by clients and the reader of mails, and nowhere else', async () => {
+  test('serves clients and the inbox only on the given address', async () => {
     const [, accountsUrl = '', mailUrl = ''] = /^ready (\S+) (\S+) in/m.exec(printed) ?? [];
     const [, tokensUrl = ''] = /^tokens (\S+)/m.exec(printed) ?? [];
     for (const url of [accountsUrl, mailUrl, tokensUrl]) expect(new URL(url).hostname).toBe('127.0.0.2');
     expect((await fetch(`${mailUrl}/__lbheartbeat__`)).status).toBe(200);
     const certificate = new X509Certificate(await readFile(join(folder, 'https/certificate.pem')));
     expect(certificate.checkIP('127.0.0.2')).toBe('127.0.0.2');
-    // Its port is free on every other address.
+    // The port must still be free on other addresses.
     const other = createServer().listen(Number(new URL(mailUrl).port), '127.0.0.1');
     await once(other, 'listening');
     other.close();
   });
 
   test(
-    'leaves with 0 on SIGTERM, and no process of it stays',
+    'exits with 0 on SIGTERM and leaves no processes',
     async () => {
       const processes = await processesBelow(terminal.pid ?? 0);
       expect(processes.length).toBeGreaterThanOrEqual(8);
@@ -193,7 +195,7 @@ describe('a box on a terminal that is told to listen on another address', () => 
 });
 
 describe('the command line', () => {
-  test('tells all options by --help', async () => {
+  test('--help lists the options', async () => {
     const { code, out } = await runStart(['--help']);
     expect(code).toBe(0);
     for (const option of [
@@ -218,25 +220,25 @@ describe('the command line', () => {
   test.each([
     [['--prot', '1'], "unknown option '--prot'"],
     [['--data', '/dev/null/data'], '/dev/null/data cannot be used'],
-    [['--listen', '192.0.2.1'], 'nothing can listen on 192.0.2.1: it is no address of this machine'],
-  ])('refuses %j', async (parameters, message) => {
+    [['--listen', '192.0.2.1'], 'cannot listen on 192.0.2.1: it is not an address of this host'],
+  ])('rejects %j', async (parameters, message) => {
     const { code, out, err } = await runStart(parameters);
     expect(code).not.toBe(0);
     expect(out).toBe('');
     expect(err).toContain(message);
   });
 
-  test('refuses all that is unsafe in production, by name', async () => {
+  test('lists every option that is unsafe in production', async () => {
     const { code, err } = await runStart(['--production']);
     expect(code).toBe(64);
     expect(err.trimEnd().split('\n')).toEqual([
       '--public-url: is missing; production needs an https URL',
-      '--smtp: is missing, and so is --ses; production sends real mail by one of the two',
-      '--sender: got "no-reply@localhost.localdomain", allowed: an address of yours in production',
+      '--smtp: is missing, and so is --ses; production needs one of them to send email',
+      '--sender: got "no-reply@localhost.localdomain", allowed: an address in your own domain in production',
     ]);
   });
 
-  test('is not needed, but variables that lack a setting are refused, and none is taken from a laptop', async () => {
+  test('rejects incomplete environment variables instead of applying development defaults', async () => {
     const { code, out, err } = await runStart([], { BOX_PRODUCTION: 'true', BOX_PUBLIC_ULR: 'https://example.org' });
     expect([code, out]).toEqual([78, '']);
     for (const fault of ['BOX_PORT: is missing', 'BOX_DATA_FOLDER: is missing', 'did you mean BOX_PUBLIC_URL?'])
@@ -244,7 +246,7 @@ describe('the command line', () => {
   });
 
   test(
-    'turns the development switches round in production',
+    'disables development features in production',
     async () => {
       const box = await startBox({
         variables: {
@@ -271,7 +273,7 @@ describe('the command line', () => {
   );
 });
 
-/** Waits until it no longer throws. */
+/** Retries until the callback stops throwing. */
 async function healed(ask: () => Promise<unknown>, msMax = HEAL_MS_MAX): Promise<void> {
   const deadline = Date.now() + msMax;
   for (;;) {

@@ -1,4 +1,4 @@
-/** HTTPS of the box: the real Caddy, with the configuration that a release ships, in front of a service. */
+/** Tests the release's Caddyfile with a real Caddy in front of stub services. */
 
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { requestContext } from '../../app/webhead/request-context.ts';
 import type { Asked, Observations } from './children/behind-caddy.ts';
 
 const run = promisify(execFile);
-/** Network, names and processes of its own: it listens at the ports of HTTP and HTTPS, and ends with its first process. */
+/** Separate namespaces let Caddy bind ports 80 and 443, and ensure that it exits with the test process. */
 const APART = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
 const AS_ROOT = process.getuid?.() === 0 ? [] : ['--map-root-user'];
 const BEGIN = 'ip link set lo up && mount --bind "$1/hosts" /etc/hosts && exec "$2" "$3" "$1"';
@@ -32,21 +32,21 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-/** The client as the service takes it, told that one server stands in front. */
+/** The client address that the service derives when it is configured for one proxy. */
 const clientOf = ({ headers }: Asked) =>
   requestContext({ headers, ip: '127.0.0.1' } as unknown as FastifyRequest, 1).clientAddress;
 
-test('it gets a certificate for its name from an authority that speaks ACME, and serves with it', () => {
+test('Caddy obtains a certificate through ACME and serves with it', () => {
   expect(seen.served).toMatchObject({ status: 200, body: 'of the service', headers: { 'x-of': 'the service' } });
 });
 
-test('after a stop it serves with the certificate that it keeps, though no authority is there', () => {
+test('Caddy reuses its stored certificate after a restart while the CA is down', () => {
   expect(seen.servedWithoutAuthority.status).toBe(200);
   expect(seen.servedWithoutAuthority.serialNumber).toMatch(/^[0-9A-F]{16,}$/);
   expect(seen.servedWithoutAuthority.serialNumber).toBe(seen.served.serialNumber);
 });
 
-test('the service hears what the client sent: path, query and headers are under the MAC of its request', () => {
+test('Caddy forwards the path, query and headers unchanged, because the Hawk MAC covers them', () => {
   expect(seen.asked).toMatchObject({
     method: 'POST',
     url: '/v1/verify%2Femail?uid=1&code=secretcode',
@@ -61,19 +61,19 @@ test('the service hears what the client sent: path, query and headers are under 
 
 test('the service sees the address of the client', () => expect(clientOf(seen.asked)).toBe('127.0.0.7'));
 
-test('a client that lies about its address is seen at its address all the same', () => {
+test('a client cannot spoof its address with forwarding headers', () => {
   expect(clientOf(seen.askedWithLies)).toBe('127.0.0.7');
   expect(seen.askedWithLies.headers).toMatchObject({ 'x-forwarded-for': '127.0.0.7', 'x-forwarded-proto': 'https' });
 });
 
-test('who forgot TLS is sent to the same address with it, and keeps method and body', () => {
+test('HTTP redirects to HTTPS, preserving the method and body', () => {
   expect(seen.redirected.status).toBe(308);
   expect(seen.redirected.headers.location).toBe(
     'https://accounts.dev.idp.example.org/v1/verify%2Femail?uid=1&code=secretcode',
   );
 });
 
-test('while the service is away the answer is its own 503, which says when to come back', () => {
+test('Caddy responds with an API-style 503 and Retry-After while the service is down', () => {
   expect(seen.away.status).toBe(503);
   expect(seen.away.headers).toMatchObject({
     'retry-after': '30',
@@ -90,7 +90,7 @@ test('while the service is away the answer is its own 503, which says when to co
   });
 });
 
-test('the token server has a name of its own, and while it is away clients of sync hear it in their words', () => {
+test('the token server has its own host name, and its own error format while it is down', () => {
   expect(seen.token).toMatchObject({ status: 200, body: 'of the token server' });
   expect(seen.tokenAway).toMatchObject({
     status: 502,
@@ -102,7 +102,7 @@ test('the token server has a name of its own, and while it is away clients of sy
   });
 });
 
-test('below a path of that name is the storage service, and while it is away Firefox hears when to come back', () => {
+test('the storage service is routed by path, and clients get 503 with Retry-After while it is down', () => {
   expect(seen.storage).toMatchObject({
     status: 200,
     body: 'of the storage service, for /1.5/7/storage/bookmarks?full=1',
@@ -110,7 +110,7 @@ test('below a path of that name is the storage service, and while it is away Fir
   expect(seen.storageAway).toMatchObject({ status: 503, headers: { 'retry-after': '30' }, body: '0' });
 });
 
-test('headers of the service are neither doubled nor hidden, and none of Caddy’s is added', () => {
+test('Caddy passes response headers through unchanged and adds none', () => {
   expect(seen.served.headers['strict-transport-security']).toBe('max-age=1');
   for (const answer of [seen.served, seen.redirected, seen.away]) {
     expect(answer.headers).not.toHaveProperty('server');
@@ -118,16 +118,16 @@ test('headers of the service are neither doubled nor hidden, and none of Caddy�
   }
 });
 
-test('headers without end are refused', () => expect(seen.overlong).toBe(431));
+test('oversized headers are rejected', () => expect(seen.overlong).toBe(431));
 
-test('nobody on the machine can change it as it runs', () => expect(seen.adminRefused).toBe(true));
+test('the admin API is disabled', () => expect(seen.adminRefused).toBe(true));
 
-test('no code of a mail and no header gets into a log, though failures do', () => {
+test('Caddy logs failures without verification codes', () => {
   expect(seen.log).toContain('connection refused');
   expect(seen.log).not.toContain('secretcode');
 });
 
-test('as shipped it asks public authorities, which can tell the operators', async () => {
+test("the shipped configuration uses public CAs with the operators' contact address", async () => {
   const env = {
     ...process.env,
     CADDY_SITE: 'a.example.org',
@@ -157,7 +157,7 @@ test('as shipped it asks public authorities, which can tell the operators', asyn
   ]);
 });
 
-test('as the page for a server of one’s own has it, each path goes to its service', async () => {
+test('the Caddyfile in the self-hosting guide routes each path to its service', async () => {
   const [, caddyfile = ''] =
     /`\/etc\/caddy\/Caddyfile`:\n\n```\n([^`]+)```/.exec(readFileSync('docs/self-hosting.md', 'utf8')) ?? [];
   const file = join(folder, 'of-the-page');
@@ -173,7 +173,7 @@ test('as the page for a server of one’s own has it, each path goes to its serv
   ]);
 });
 
-test('its configuration asks for nothing that user data does not tell', () => {
+test('the Caddyfile uses only variables that user data sets', () => {
   const text = readFileSync('app/units/picl-idp.caddyfile', 'utf8');
   expect([...new Set(text.match(/\{\$\w+/g))].sort()).toEqual([
     '{$CADDY_MAILBOX',

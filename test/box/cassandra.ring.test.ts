@@ -1,4 +1,4 @@
-/** The box on a ring of its own, as a person starts it: `npm start -- --store cassandra`. Slow: it starts Cassandra. */
+/** Tests `npm start -- --store cassandra`. Slow, because it starts Cassandra. */
 
 import { randomBytes } from 'node:crypto';
 import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
@@ -13,7 +13,7 @@ import { runStart, startBox, type TestBox } from '../support/box.ts';
 import { leakedSecrets } from '../support/leaked-secrets.ts';
 import { describeRingNode } from '../support/ring/describe-ring.ts';
 
-/** On a machine that is busy with other tests, and the first fetches the jars. */
+/** Allows for a busy host and for downloading the jars on the first run. */
 const START_MS_MAX = 400_000;
 const STOP_MS_MAX = 100_000;
 const REFUSED_MS_MAX = 60_000;
@@ -42,7 +42,7 @@ describeRingNode('a box with --store cassandra', () => {
     await box?.stop();
   }, STOP_MS_MAX);
 
-  test('lets people sign up, confirm and log in', async () => {
+  test('lets users sign up, verify their email and log in', async () => {
     const client = clientOf(box);
     const { uid } = await client.createAccount({ email, password: PASSWORD });
     const mail = await lastMailOf(box.mailUrl, email);
@@ -52,20 +52,20 @@ describeRingNode('a box with --store cassandra', () => {
     await expect(client.login({ email, password: 'another one' })).rejects.toMatchObject({ errno: 103 });
   });
 
-  test('tells no secret in its logs', () => expect(leakedSecrets(box.logs(), [PASSWORD, sessionToken])).toEqual([]));
+  test('logs no secrets', () => expect(leakedSecrets(box.logs(), [PASSWORD, sessionToken])).toEqual([]));
 
-  test('says how the ring is made ready, and runs one Cassandra', async () => {
+  test('logs the initialization steps and runs one Cassandra process', async () => {
     const steps = box
       .logs()
       .split('\n')
-      .filter((line) => line.includes('the ring is made ready'))
+      .filter((line) => line.includes('initializing Cassandra'))
       .map((line) => JSON.parse(line));
     expect(steps).toContainEqual(expect.objectContaining({ step: 'raise ring-1', outcome: 'done' }));
     expect(steps).toContainEqual(expect.objectContaining({ step: 'migrations', outcome: 'done' }));
     expect(await cassandraOf(box)).toHaveLength(1);
   });
 
-  test('makes its secrets once, for their owner alone, and has no file of the embedded store', async () => {
+  test('creates private secret files and no SQLite accounts database', async () => {
     expect(await secretsOf(box)).toEqual([
       'dbwriter-syncstorage.json',
       'key-set.json',
@@ -90,7 +90,7 @@ describeRingNode('a box with --store cassandra', () => {
   });
 
   test(
-    'that is killed leaves no Cassandra behind, and the next one waits for its end and finds everything',
+    'restarts after a kill with all data, once the previous Cassandra process has exited',
     async () => {
       const [cassandra = 0] = await cassandraOf(box);
       const killed = identityOf(cassandra);
@@ -107,7 +107,7 @@ describeRingNode('a box with --store cassandra', () => {
   );
 
   test(
-    'starts Cassandra again when it is killed, and serves on',
+    'restarts a killed Cassandra and resumes serving',
     async () => {
       const [killed = 0] = await cassandraOf(box);
       process.kill(killed, 'SIGKILL');
@@ -120,9 +120,9 @@ describeRingNode('a box with --store cassandra', () => {
   );
 
   test(
-    'ends with 0, Cassandra last and in order, and no process of it stays',
+    'exits with 0 after a clean Cassandra shutdown and leaves no processes',
     async () => {
-      // What built the release is gone already, and has no command any more.
+      // The build process has already exited, so its command line is empty.
       const processes = (await box.processes()).filter(({ command }) => command !== '');
       const identities = processes.map(({ pid }) => identityOf(pid));
       expect(await box.stop({ keepData: true })).toBe(0);
@@ -138,14 +138,14 @@ describeRingNode('a box with --store cassandra', () => {
 
 describeRingNode('a box whose Cassandra cannot start', () => {
   test(
-    'says so, and leaves with 1',
+    'reports the failure and exits with 1',
     async () => {
       const folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
       try {
         const parameters = ['--store', 'cassandra', '--cassandra-jars', folder, '--data', folder];
         const { code, out, err } = await runStart([...parameters, '--port', '0', '--mail-port', '0']);
         expect([code, out]).toEqual([1, '']);
-        expect(err).toContain('Cassandra ended before it served');
+        expect(err).toContain('Cassandra exited during startup');
         expect(err).toContain(join(folder, 'ring/log'));
       } finally {
         await rm(folder, { recursive: true });
@@ -155,7 +155,7 @@ describeRingNode('a box whose Cassandra cannot start', () => {
   );
 });
 
-/** Waits until it no longer throws. */
+/** Retries until the callback stops throwing. */
 async function healed(ask: () => Promise<unknown>): Promise<void> {
   const deadline = Date.now() + START_MS_MAX;
   for (;;) {

@@ -1,4 +1,4 @@
-/** The certificate that a box makes for itself: by whom it is vouched for, and how long it is kept. */
+/** Tests how the box issues, renews and trusts its HTTPS certificate. */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -29,7 +29,7 @@ const opened = async (now = NOW, listenHost?: string) => {
   return { authority, own, key: createPrivateKey(readFileSync(files.keyFile)) };
 };
 
-test('the authority vouches for this machine, and has no key left to vouch for others', async () => {
+test('issues a certificate for localhost and discards the CA key', async () => {
   const { authority, own, key } = await opened();
   expect(own?.checkIssued(authority as X509Certificate)).toBe(true);
   expect(own?.checkIP('127.0.0.1')).toBe('127.0.0.1');
@@ -40,7 +40,7 @@ test('the authority vouches for this machine, and has no key left to vouch for o
   expect(readdirSync(folder).sort()).toEqual(['authority.pem', 'certificate.pem', 'private-key.pem']);
 });
 
-test('both are kept until a month before they run out', async () => {
+test('reuses the certificate until 30 days before it expires', async () => {
   const first = await opened();
   const later = await opened(NOW + 699 * DAY_MS);
   expect(later.own?.fingerprint256).toBe(first.own?.fingerprint256);
@@ -53,7 +53,7 @@ test.each([
   ['0.0.0.0', '127.0.0.1'],
   ['192.0.2.7', '192.0.2.7'],
   ['::1', '::1'],
-])('where the box listens on %s, it is the certificate of %s, made anew when that changes', async (host, address) => {
+])('reissues the certificate when the listen address changes to %s, for %s', async (host, address) => {
   const other = await opened(NOW, '192.0.2.1');
   const { own } = await opened(NOW, host);
   expect(own?.checkIP(address)).toBe(address);
@@ -61,7 +61,7 @@ test.each([
   expect((await opened(NOW, host)).own?.fingerprint256).toBe(own?.fingerprint256);
 });
 
-test('processes of the box trust whom its owner trusts; of others they say whose certificate it is, and what to do', async () => {
+test('child processes inherit NODE_EXTRA_CA_CERTS, and explain an untrusted certificate', async () => {
   const { authorityFile, certificateFile, keyFile } = await openCertificate(folder, Date.now());
   const server = new SMTPServer({
     key: readFileSync(keyFile),
@@ -69,7 +69,7 @@ test('processes of the box trust whom its owner trusts; of others they say whose
     disabledCommands: ['AUTH'],
     onData: (stream, _session, done) => void stream.on('end', done).resume(),
   });
-  // Whoever does not trust it hangs up.
+  // A client that does not trust the certificate drops the connection.
   server.on('error', () => undefined);
   server.listen(0, '127.0.0.1');
   await once(server.server, 'listening');
@@ -88,14 +88,14 @@ test('processes of the box trust whom its owner trusts; of others they say whose
     process.env['NODE_EXTRA_CA_CERTS'] = before ?? '';
     return said.promise;
   };
-  expect(await toldWith(authorityFile)).toBe('it left');
+  expect(await toldWith(authorityFile)).toBe('sent');
   expect(await toldWith('')).toBe(
-    `the mail transport failed: the certificate of 127.0.0.1:${port} is of no authority that is trusted here: name the file of that authority in NODE_EXTRA_CA_CERTS (SELF_SIGNED_CERT_IN_CHAIN)`,
+    `the mail transport failed: the certificate of 127.0.0.1:${port} is not signed by a trusted CA: set NODE_EXTRA_CA_CERTS to the CA certificate file (SELF_SIGNED_CERT_IN_CHAIN)`,
   );
   await new Promise<void>((resolve) => server.close(() => resolve()));
 });
 
-test('a process that calls the box itself trusts its authority beside the others', async () => {
+test("the CA bundle contains the box's CA and the extra CAs", async () => {
   const files = await openCertificate(folder, NOW);
   expect(await trustedAuthorities(files, undefined)).toBe(files.authorityFile);
   const trusted = readFileSync(await trustedAuthorities(files, files.certificateFile), 'utf8');
@@ -104,7 +104,7 @@ test('a process that calls the box itself trusts its authority beside the others
 });
 
 test.each(['authority.pem', 'certificate.pem', 'private-key.pem'])(
-  'an empty %s is replaced, and that is reported',
+  'replaces an empty %s and reports the replacement',
   async (name) => {
     expect((await openCertificate(folder, NOW)).isReplaced).toBe(false);
     writeFileSync(join(folder, name), '');

@@ -1,4 +1,4 @@
-/** A process that a box looks after: started again whatever ends it, or keeps it from starting. */
+/** Tests supervised and periodic child processes. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { expect, test } from '@jest/globals';
@@ -9,7 +9,7 @@ import { withFakeTimers } from '../support/fake-timers.ts';
 
 const TRIES_MS_MAX = 60_000;
 
-test('one that cannot be started, for whatever reason, is tried again until it runs', async () => {
+test('retries after synchronous and asynchronous spawn failures', async () => {
   const told: string[] = [];
   const log = pino({}, { write: (line: string) => void told.push(JSON.parse(line).err?.message) });
   let tries = 0;
@@ -31,7 +31,7 @@ test('one that cannot be started, for whatever reason, is tried again until it r
   await child.stop();
 });
 
-test('one that never ran is stopped at once', async () => {
+test('stop resolves for a process that never started', async () => {
   const silent = pino({ level: 'silent' });
   const never = { isHopeless: () => false, onHopeless: () => undefined };
   const child = startChild({ name: 'role', log: silent, ...never, start: () => spawn('/nowhere/node') });
@@ -39,7 +39,7 @@ test('one that never ran is stopped at once', async () => {
   expect(child.pid()).toBeUndefined();
 });
 
-test('one that is run now and then is run again after it ended, ended when it takes too long, and stopped with the box', async () => {
+test('a periodic job runs repeatedly, is killed on timeout, and stops with the box', async () => {
   const told: unknown[] = [];
   const log = pino({}, { write: (line: string) => void told.push(JSON.parse(line).signal) });
   const begun: ChildProcess[] = [];

@@ -1,4 +1,4 @@
-/** The box's settings: one schema behind the command line and the variables, and what each role is given for them. */
+/** Tests the validation of the box's options and variables, and the settings that each role receives. */
 
 import { expect, test } from '@jest/globals';
 import { readBoxConfig } from '../../app/box/config.ts';
@@ -55,7 +55,7 @@ const RING = {
   roleSecrets: { DBWRITER: 'file:/d/6', WEBHEAD: 'file:/d/7', TOKENSERVER: 'file:/d/8' },
 };
 
-/** The settings of each role of a box, as that role reads them. */
+/** Plans a box and parses each role's settings with that role's own schema. */
 function rolesOf(parameters: readonly string[]) {
   const config = readBox({ parameters, environment: {} });
   const ring = config.BOX_STORE === 'cassandra' ? RING : undefined;
@@ -86,7 +86,7 @@ const refusedOptions = (...parameters: string[]) => faultsOf(() => readBox({ par
 const refusedVariables = (changes: Readonly<Record<string, string | undefined>>) =>
   faultsOf(() => readBoxConfig({ ...MACHINE, ...changes }));
 
-test('variables and options that say the same are the same box', () => {
+test('equivalent variables and options produce the same configuration', () => {
   const byVariables = readBox({ parameters: [], environment: { ...MACHINE, PATH: '/bin' } });
   const parameters = [...PRODUCTION, '--data', '/var/lib/picl-idp', '--ses', 'us-east-1', '--bounce-queue', QUEUE];
   expect(readBox({ parameters, environment: {} })).toEqual(byVariables);
@@ -108,18 +108,18 @@ test.each(['192.0.2.0/33', '2001:db8::/129', '192.0.2/24', '192.0.2.0/', 'exampl
   },
 );
 
-test('--hawk-skew turns on strict clocks in the webhead', () => {
+test('--hawk-skew enables timestamp checks in the webhead', () => {
   expect(rolesOf(['--hawk-skew', '60']).webhead.WEBHEAD_HAWK_SKEW_SECONDS).toBe(60);
   expect(rolesOf([]).webhead.WEBHEAD_HAWK_SKEW_SECONDS).toBeUndefined();
 });
 
-test('a command line is not mixed with variables', () => {
+test('variables are ignored when options are given', () => {
   const config = readBox({ parameters: ['--port', '0'], environment: MACHINE });
   expect(config).toMatchObject({ BOX_PORT: 0, BOX_PRODUCTION: false });
   expect(config.BOX_SES_REGION).toBeUndefined();
 });
 
-test('without either, it is the box of a laptop: development, and mail into the sink', () => {
+test('defaults to development mode with the mail sink', () => {
   const { sink, keysigner, dbwriter, webhead } = rolesOf([]);
   expect(sink).toMatchObject({ MAIL_SINK_SMTP_PORT: 3 });
   expect(keysigner).toMatchObject({ KEYSIGNER_DOMAIN: '127.0.0.1:1' });
@@ -133,7 +133,7 @@ test('without either, it is the box of a laptop: development, and mail into the 
   expect(webhead).toMatchObject({ WEBHEAD_ENVIRONMENT: 'development', WEBHEAD_CLIENT_ADDRESS_DEPTH: 0 });
 });
 
-test('its store is the file, unless a ring is asked for, which each role reaches by a login of its own', () => {
+test('defaults to SQLite, and gives each role separate credentials with Cassandra', () => {
   const embedded = rolesOf([]);
   expect(embedded.dbwriter).toMatchObject({ DBWRITER_STORE: 'sqlite', DBWRITER_MIGRATE_AT_START: true });
   expect(embedded.webhead).toMatchObject({ WEBHEAD_STORE: 'sqlite', WEBHEAD_SQLITE_FILE: '/d/accounts.sqlite' });
@@ -153,7 +153,7 @@ test('its store is the file, unless a ring is asked for, which each role reaches
   });
 });
 
-test('with a certificate, what clients talk to speaks HTTPS, and nothing else does', () => {
+test('--https enables TLS only on the webhead and token server', () => {
   const config = readBox({ parameters: ['--https'], environment: {} });
   const certificate = { authorityFile: '/d/a.pem', certificateFile: '/d/c.pem', keyFile: '/d/k.pem' };
   const { publicUrl, mailUrl, tokensUrl, roles } = planBox(config, { ...PLACES, ring: undefined, certificate });
@@ -165,7 +165,7 @@ test('with a certificate, what clients talk to speaks HTTPS, and nothing else do
   const secured = roles.filter(({ heartbeatUrl }) => heartbeatUrl.startsWith('https:')).map(({ name }) => name);
   expect(secured).toEqual(['webhead', 'tokenserver']);
   expect(refusedOptions('--https', '--public-url', 'https://a.example.org')).toEqual([
-    '--public-url: got "https://a.example.org", allowed: none beside --https',
+    '--public-url: got "https://a.example.org", allowed: unset when --https is set',
   ]);
 });
 
@@ -174,7 +174,7 @@ test('the SES configuration set reaches the dbwriter', () =>
     DBWRITER_SES_CONFIGURATION_SET: 'accounts',
   }));
 
-test('behind a proxy in production it sends by SES, reads its bounces, and trusts one address of the proxy', () => {
+test('production with --ses configures SES, the bounce queue and one trusted proxy', () => {
   const { dbwriter, webhead } = rolesOf([...PRODUCTION, '--ses', 'eu-west-1', '--bounce-queue', QUEUE]);
   expect(dbwriter).toMatchObject({
     DBWRITER_ENVIRONMENT: 'production',
@@ -186,11 +186,11 @@ test('behind a proxy in production it sends by SES, reads its bounces, and trust
   expect(webhead).toMatchObject({ WEBHEAD_LISTEN_HOST: '127.0.0.1', WEBHEAD_CLIENT_ADDRESS_DEPTH: 1 });
 });
 
-test('more proxies, or none, are what an option says, and so is the address that clients call', () => {
+test('--proxies and --listen override the defaults', () => {
   const asked = [...PRODUCTION, '--ses', 'eu-west-1', '--proxies', '2', '--listen', '[::]'];
   const { webhead, sink } = rolesOf(asked);
   expect(webhead).toMatchObject({ WEBHEAD_LISTEN_HOST: '::', WEBHEAD_CLIENT_ADDRESS_DEPTH: 2 });
-  // What goes out to people is in no inbox here.
+  // The mail sink does not run when real email is sent.
   expect(sink).toBeUndefined();
   expect(rolesOf(['--proxies', '1']).webhead.WEBHEAD_CLIENT_ADDRESS_DEPTH).toBe(1);
   expect(refusedOptions('--proxies', '11')).toEqual(['--proxies: got "11", allowed: a whole number from 0 to 10']);
@@ -202,7 +202,7 @@ test.each([
   ['::1', 'http://[::1]:1'],
   ['192.0.2.7', 'http://192.0.2.7:1'],
   ['localhost', 'http://localhost:1'],
-])('a box that listens on %s is told to clients as %s', (host, url) => {
+])('a box that listens on %s advertises %s', (host, url) => {
   const config = readBox({ parameters: ['--listen', host], environment: {} });
   const plan = planBox(config, { ...PLACES, ring: undefined });
   expect(plan.publicUrl).toBe(url);
@@ -211,18 +211,18 @@ test.each([
   expect(inner.map(({ heartbeatUrl }) => new URL(heartbeatUrl).hostname)).toEqual(['127.0.0.1', '127.0.0.1']);
 });
 
-test('an address of IPv6 may be in brackets, as URLs have it, wherever it is named', () => {
+test('an IPv6 listen address may be in brackets', () => {
   expect(readBoxConfig({ ...MACHINE, BOX_LISTEN_HOST: '[::1]' }).BOX_LISTEN_HOST).toBe('::1');
   expect(readBox({ parameters: ['--listen', '[::1]'], environment: {} }).BOX_LISTEN_HOST).toBe('::1');
 });
 
-test('one URL stands for that of each service, and a fault names it once', () => {
+test('--url sets the URL of every service, and its errors are reported once', () => {
   const url = 'https://sync.example.org';
   const asked = ['--production', '--smtp', 'mail.example.org', '--sender', 'accounts@example.org', '--url', url];
   const { webhead, tokenserver, dbwriter, syncstorage } = rolesOf(asked);
   expect(webhead).toMatchObject({ WEBHEAD_PUBLIC_URL: url, WEBHEAD_TOKENS_URL: url });
   expect(tokenserver).toMatchObject({ TOKENSERVER_PUBLIC_URL: url, TOKENSERVER_ACCOUNTS_URL: url });
-  // Strangers may sign up, and must not fill the disk.
+  // Capacity and quota keep open sign-up from filling the disk.
   expect(dbwriter).toMatchObject({ DBWRITER_STORAGE_NODE: url, DBWRITER_STORAGE_NODE_CAPACITY: 100 });
   expect(syncstorage).toMatchObject({ SYNCSTORAGE_PUBLIC_URL: url, SYNCSTORAGE_SQLITE_FILE: '/d/records.sqlite' });
   expect(syncstorage).toMatchObject({ SYNCSTORAGE_QUOTA_MIB: 1000 });
@@ -236,7 +236,7 @@ test('one URL stands for that of each service, and a fault names it once', () =>
   ]);
 });
 
-test('the storage service speaks HTTPS where its URL does and no proxy is before it', () => {
+test('with --https, the storage service uses TLS only if its URL is https', () => {
   const certificate = { authorityFile: '/a', certificateFile: '/c', keyFile: '/k' };
   const storageOf = (...parameters: string[]) =>
     planBox(readBox({ parameters, environment: {} }), { ...PLACES, ring: undefined, certificate }).roles.at(-1);
@@ -246,14 +246,14 @@ test('the storage service speaks HTTPS where its URL does and no proxy is before
   expect(readSyncstorageConfig(own?.settings ?? {})).toMatchObject({ SYNCSTORAGE_TLS_CERTIFICATE_FILE: '/c' });
 });
 
-test('users of load generators are refused where others reach the box: anybody can compute their key', () => {
+test('--loadtest requires a loopback address, because its key is public', () => {
   expect(refusedOptions('--loadtest', '--listen', '127.0.0.2')).toEqual([]);
   expect(refusedOptions('--loadtest', '--listen', '0.0.0.0')).toEqual([
-    '--loadtest: got "true", allowed: false where others than this machine reach --listen',
+    '--loadtest: got "true", allowed: false unless --listen is a loopback address',
   ]);
 });
 
-test("in production with a server of the operator's it sends by SMTP over TLS", () => {
+test('production requires TLS to a remote SMTP server', () => {
   const { dbwriter } = rolesOf([...PRODUCTION, '--smtp', 'mail.example.org:587']);
   expect(dbwriter).toMatchObject({
     DBWRITER_MAIL_TRANSPORT: 'smtp',
@@ -263,7 +263,7 @@ test("in production with a server of the operator's it sends by SMTP over TLS", 
   });
 });
 
-test('OAuth clients beside Firefox are told to the webhead', () => {
+test('--oauth-clients is passed to the webhead', () => {
   const client = { id: '0123456789abcdef', name: 'Notes', redirectUri: 'https://notes.example/', scope: 'profile' };
   expect(rolesOf([]).webhead.WEBHEAD_OAUTH_CLIENTS).toBeUndefined();
   const { webhead } = rolesOf(['--oauth-clients', JSON.stringify([client])]);
@@ -273,32 +273,28 @@ test('OAuth clients beside Firefox are told to the webhead', () => {
   ]);
 });
 
-test('production sends mail by exactly one way, and a fault names both', () => {
+test('production requires exactly one of SMTP and SES', () => {
   expect(refusedOptions(...PRODUCTION)).toEqual([
-    '--smtp: is missing, and so is --ses; production sends real mail by one of the two',
+    '--smtp: is missing, and so is --ses; production needs one of them to send email',
   ]);
   expect(refusedOptions(...PRODUCTION, '--smtp', 'mail.example.org:587', '--ses', 'us-east-1')).toEqual([
-    '--smtp: got "mail.example.org:587", allowed: none beside --ses: mail goes one way',
+    '--smtp: got "mail.example.org:587", allowed: unset when --ses is set: choose one email transport',
   ]);
   expect(refusedVariables({ BOX_SES_REGION: undefined, BOX_BOUNCE_QUEUE_URL: undefined })).toEqual([
-    'BOX_SMTP: is missing, and so is BOX_SES_REGION; production sends real mail by one of the two',
+    'BOX_SMTP: is missing, and so is BOX_SES_REGION; production needs one of them to send email',
   ]);
 });
 
 test.each([
   ['BOX_PUBLIC_URL', 'http://accounts.example.org', 'an https URL in production'],
-  [
-    'BOX_PUBLIC_URL',
-    'https://accounts.example.org/',
-    'an http or https URL without query and without a slash at its end',
-  ],
+  ['BOX_PUBLIC_URL', 'https://accounts.example.org/', 'an http or https URL without a query or trailing slash'],
   ['BOX_DATA_FOLDER', 'data', 'an absolute path'],
   ['BOX_PRODUCTION', 'yes', 'true or false'],
-  ['BOX_MAIL_SENDER', 'no-reply@localhost.localdomain', 'an address of yours in production'],
-  ['BOX_MAIL_SENDER', 'Accounts <accounts@example.org>', 'an e-mail address'],
+  ['BOX_MAIL_SENDER', 'no-reply@localhost.localdomain', 'an address in your own domain in production'],
+  ['BOX_MAIL_SENDER', 'Accounts <accounts@example.org>', 'an email address'],
   ['BOX_SES_REGION', 'US East', 'a region, for example us-east-1'],
   ['BOX_PROCESSES', '257', 'a whole number from 1 to 256'],
-])('%s=%s is refused', (name, value, allowed) => {
+])('rejects %s=%s', (name, value, allowed) => {
   expect(refusedVariables({ [name]: value })).toEqual([`${name}: got "${value}", allowed: ${allowed}`]);
 });
 
@@ -317,7 +313,7 @@ test.each([
   ['192.0.2.7:80', '192.0.2.7', 80, false],
   ['2001:DB8::7', '2001:db8::7', 587, false],
   ['[2001:db8::7]:25', '2001:db8::7', 25, false],
-])('a mail server may be named %s', (name, host, port, tlsFirst) => {
+])('accepts --smtp %s', (name, host, port, tlsFirst) => {
   const { dbwriter } = rolesOf(['--smtp', name]);
   expect([dbwriter.DBWRITER_SMTP_HOST, dbwriter.DBWRITER_SMTP_PORT]).toEqual([host, port]);
   expect(dbwriter.DBWRITER_SMTP_TLS_FIRST ?? false).toBe(tlsFirst);
@@ -332,28 +328,26 @@ test.each([
   '-a',
   ':25',
   'a/b',
-])('a mail server at %s is refused', (server) => {
+])('rejects --smtp %s', (server) => {
   expect(refusedOptions('--smtp', server)).toEqual([
     `--smtp: got "${server}", allowed: a mail server: HOST or HOST:PORT, also as smtp://HOST or smtps://HOST, without a login`,
   ]);
 });
 
-test('a password in the address of a mail server is refused, and not repeated', () => {
+test('rejects an SMTP URL with a password, without printing the password', () => {
   const [fault] = refusedOptions('--smtp', 'smtp://me:p@ss/word@mail.example.org');
   expect(fault).toMatch(/^--smtp: got "smtp:\.\.\.@mail\.example\.org", allowed: .* without a login$/);
 });
 
-test('a mail server on this machine need not speak TLS, also in production and with a login', () => {
+test('a local SMTP server needs no TLS, even in production with a login', () => {
   for (const host of ['localhost', '127.0.0.1:2525', '[::1]:25']) {
     const { dbwriter } = rolesOf([...PRODUCTION, '--smtp', host, '--smtp-login', '/login.json']);
     expect(dbwriter.DBWRITER_SMTP_TLS).toBe(false);
   }
 });
 
-test('a queue of bounces without SES is refused: nothing would read it', () => {
-  expect(refusedOptions('--bounce-queue', QUEUE)).toEqual([
-    `--bounce-queue: got "${QUEUE}", allowed: none without --ses`,
-  ]);
+test('rejects --bounce-queue without --ses', () => {
+  expect(refusedOptions('--bounce-queue', QUEUE)).toEqual([`--bounce-queue: got "${QUEUE}", allowed: only with --ses`]);
 });
 
 test.each([
@@ -361,29 +355,29 @@ test.each([
   [['--mail-port', 'x'], '--mail-port: got "x", allowed: a whole number from 0 to 65535'],
   [
     ['--public-url', 'ftp://example.org'],
-    '--public-url: got "ftp://example.org", allowed: an http or https URL without query and without a slash at its end',
+    '--public-url: got "ftp://example.org", allowed: an http or https URL without a query or trailing slash',
   ],
   [
     ['--storage-node', 'https://s.example.org', '--storage-quota', '50'],
-    '--storage-quota: got "50", allowed: none beside --storage-node',
+    '--storage-quota: got "50", allowed: unset when --storage-node is set',
   ],
   [['--storage-quota', '0'], '--storage-quota: got "0", allowed: a whole number from 1 to 1000000'],
   [['--store', 'mysql'], '--store: got "mysql", allowed: sqlite or cassandra'],
-  [['--cassandra-jars', '/jars'], '--cassandra-jars: got "/jars", allowed: none without the store cassandra'],
-  [['--store', 'cassandra'], '--cassandra-jars: is missing; the store cassandra needs it, and npm start sets it'],
+  [['--cassandra-jars', '/jars'], '--cassandra-jars: got "/jars", allowed: only with the cassandra store'],
+  [['--store', 'cassandra'], '--cassandra-jars: is missing; the cassandra store needs it, and npm start sets it'],
   [
     ['--store', 'cassandra', '--cassandra-jars', '/jars', '--data', '/data#1'],
-    '--data: got "/data#1", allowed: a path without : * ? # and % with the store cassandra, whose Java cannot read it',
+    '--data: got "/data#1", allowed: a path without : * ? # and % with the cassandra store, because Java cannot open such paths',
   ],
   [
     [...PRODUCTION, '--ses', 'us-east-1', '--store', 'cassandra', '--cassandra-jars', '/jars'],
-    '--store: got "cassandra", allowed: sqlite in production: a ring of one node is only to try it out',
+    '--store: got "cassandra", allowed: sqlite in production: single-node Cassandra is for evaluation only',
   ],
-])('%j is refused', (parameters, fault) => {
+])('rejects %j', (parameters, fault) => {
   expect(refusedOptions(...parameters)).toEqual([fault]);
 });
 
-test('variables that leave a setting out are refused, however harmless on a laptop', () => {
+test('command-line defaults do not apply to environment variables', () => {
   expect(refusedVariables({ BOX_PRODUCTION: undefined, BOX_PORT: undefined })).toEqual([
     'BOX_PORT: is missing, allowed: a whole number from 0 to 65535',
     'BOX_PRODUCTION: is missing, allowed: true or false',

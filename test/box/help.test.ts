@@ -1,4 +1,4 @@
-/** What `npm start -- --help` prints: people and their scripts know these options. */
+/** Pins the output of `npm start -- --help`, because users and scripts depend on these options. */
 
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, jest, test } from '@jest/globals';
@@ -8,7 +8,7 @@ afterEach(() => {
   jest.restoreAllMocks();
 });
 
-test('the help lists every option with its default, as it did in releases before', () => {
+test('the help lists every option with its default', () => {
   const printed: string[] = [];
   jest.spyOn(process.stdout, 'write').mockImplementation((text) => printed.push(String(text)) > 0);
   jest.spyOn(process, 'exit').mockImplementation(() => {

@@ -1,4 +1,4 @@
-/** What a box keeps of its lines. */
+/** Tests the retention of the box's log files. */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-test('the newest lines are kept, and never more than may be', () => {
+test('keeps the newest lines within the size limit', () => {
   let time = Date.now();
   const now = () => (time += 10);
   const keep = keepLines({ folder, tellLost: () => undefined, bytesMax: BYTES_MAX, now });
@@ -31,7 +31,7 @@ test('the newest lines are kept, and never more than may be', () => {
   expect(readFileSync(join(folder, readdirSync(folder).sort().at(-1) ?? ''), 'utf8')).toMatch(/last\n$/);
 });
 
-test('lines of more than 14 days ago go, those of 13 days ago stay', () => {
+test('deletes files older than 14 days and keeps newer ones', () => {
   for (const [name, days] of [
     [OLD, 15],
     [`next-${OLD}`, 13],
@@ -44,7 +44,7 @@ test('lines of more than 14 days ago go, those of 13 days ago stay', () => {
   expect(readdirSync(folder)).toContain(`next-${OLD}`);
 });
 
-test('a box whose folder cannot be made goes on', () => {
+test('does not throw if the folder cannot be created', () => {
   writeFileSync(join(folder, 'file'), '');
   const keep = keepLines({ folder: join(folder, 'file'), tellLost: () => undefined });
   expect(() => keep(LINE)).not.toThrow();

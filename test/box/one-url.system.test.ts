@@ -1,4 +1,4 @@
-/** All services at one URL, behind one proxy that tells them apart by their paths, as the docs set it up: two real Firefoxes sync. */
+/** Syncs two real Firefox instances through one reverse proxy that routes to all services by path, as in the docs. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { startBox, type TestBox } from '../support/box.ts';
@@ -10,7 +10,7 @@ const STEP_MS = 120_000;
 const ANA = { email: 'ana@example.org', password: 'a long password' };
 const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon' };
 
-(hasFirefox() ? describe : describe.skip)('at one URL', () => {
+(hasFirefox() ? describe : describe.skip)('a box with --url', () => {
   let proxy: RecordingForwarder;
   let box: TestBox;
   const firefoxes: TestFirefox[] = [];
@@ -30,7 +30,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
     await proxy?.stop();
   }, STEP_MS);
 
-  test('each service tells people the same URL', () => {
+  test('every service advertises the same URL', () => {
     expect([box.accountsUrl, box.tokensUrl, box.storageUrl]).toEqual([
       proxy.url,
       `${proxy.url}/1.0/sync/1.5`,
@@ -39,7 +39,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
   });
 
   test(
-    'a bookmark of one Firefox is in the other',
+    'a bookmark syncs from one Firefox to another',
     async () => {
       await signUp(box, ANA);
       const first = await startSyncingFirefox(box, ANA);

@@ -1,4 +1,4 @@
-/** Operators' commands on the box's own storage service: it needs neither a file of secrets nor a restart for any of them. */
+/** Tests that operator commands take effect on the built-in storage service without a secrets file or a restart. */
 
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,7 +11,7 @@ import { createSyncPerson, type SyncPerson } from '../support/sync-person.ts';
 import { until } from '../support/until.ts';
 
 const STEP_MS = 60_000;
-/** The storage service reads its secrets again every 10 s, and the token server every 30 s. */
+/** The storage service reloads its secrets every 10 s, and the token server every 30 s. */
 const READ_MS_MAX = 40_000;
 const RECORD = { method: 'PUT', path: '/storage/bookmarks/abc', headers: { 'content-type': 'application/json' } };
 
@@ -34,7 +34,7 @@ const operate = async (...parameters: string[]) => {
   expect([code, stderr]).toEqual([0, '']);
   return stdout;
 };
-/** A good token, for a record that is stored with it. */
+/** Gets a token, stores a record with it, and returns the token. */
 const store = async () => {
   const { status, body: token } = await ana.ask();
   expect([status, token.api_endpoint]).toEqual([200, `${box.storageUrl}/1.5/${token.uid}`]);
@@ -44,10 +44,10 @@ const store = async () => {
 const collectionsOf = async (token: Awaited<ReturnType<typeof store>>) => Object.keys((await askNode(token)).body);
 
 test(
-  'secrets rotate: the service takes the new secret without a restart, and tokens that are out go on',
+  'secrets rotate: the new secret is accepted without a restart, and existing tokens stay valid',
   async () => {
     const before = await store();
-    // For a secret that it does not know, the service reads its own again once a second.
+    // An unrecognized token triggers a reload at most once a second.
     await sleep(1000);
     expect(await operate('secrets', 'rotate', box.storageUrl)).toMatch(/^token servers sign with the new secret/);
     expect(await collectionsOf(before)).toEqual(['bookmarks']);
@@ -57,7 +57,7 @@ test(
 );
 
 test(
-  'users migrate, to another server and back: each time the place is empty, and purge deletes what was left here',
+  'users migrate: a user who moves away and back starts with empty storage, and purge deletes the old data',
   async () => {
     const before = await store();
     const line = await operate('nodes', 'add', other.url, '--capacity', '10');
@@ -80,11 +80,13 @@ test(
 );
 
 test(
-  'nodes compromise: tokens that are out are worth nothing seconds later, and people come back to an empty place',
+  'nodes compromise: existing tokens are revoked within seconds, and users get a new uid',
   async () => {
     await operate('nodes', 'update', other.url, '--closed');
     const before = await store();
-    expect(await operate('nodes', 'compromise', box.storageUrl)).toContain('`npm start` replaces its own within 10 s');
+    expect(await operate('nodes', 'compromise', box.storageUrl)).toContain(
+      '`npm start` replaces its secrets within 10 s',
+    );
     await untilRead(async () => (await askNode(before)).status === 401);
     expect((await ana.ask()).status).toBe(503);
     await operate('nodes', 'update', box.storageUrl, '--no-closed');
@@ -96,7 +98,7 @@ test(
 );
 
 test(
-  'a box that is given another port for storage sends new people there alone',
+  'switching to the built-in storage service replaces an unused external node',
   async () => {
     const first = await startBox({ parameters: ['--storage-node', other.url] });
     await first.stop({ keepData: true });

@@ -1,4 +1,4 @@
-/** Where the lines of a box go that is a service of a machine. */
+/** Tests the box's log output when it runs as a systemd service. */
 
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { forkRole } from '../../app/box/role-process.ts';
 let folder: string;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-logs-'));
-  // As systemd does.
+  // systemd sets this variable.
   process.env['LOGS_DIRECTORY'] = folder;
 });
 afterEach(() => {
@@ -20,7 +20,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-test('there is one file, since the box writes down what its processes print, and nothing of it is printed', async () => {
+test('writes the logs of the box and its child processes to one file, and nothing to stderr', async () => {
   const print = jest.spyOn(process.stderr, 'write');
   const { log, follow, ended } = await openOutput('/nowhere');
   log.info('starting');

@@ -1,4 +1,4 @@
-/** Whether a box keeps the data of Firefox Sync itself, at which port, and where its people are sent for them. */
+/** Tests when the built-in storage service is enabled, and which port and URL it gets. */
 
 import { describe, expect, test } from '@jest/globals';
 import { readBox } from '../../app/box/options.ts';
@@ -10,7 +10,7 @@ const PRODUCTION = ['--production', '--smtp', 'mail.example.org', '--sender', 'a
 const SECRET = { since: 1, secret: 'a'.repeat(64) };
 
 const configOf = (parameters: readonly string[]) => readBox({ parameters, environment: {} });
-/** @param own the addresses of the box's own storage service, among the nodes that it knows */
+/** Builds the state left by earlier runs. @param own the nodes that were the built-in storage service */
 const leftBy = (nodes: readonly string[], own: readonly string[] = []): StorageBefore => ({
   nodeSecrets: { kind: 'listed', nodes: Object.fromEntries(nodes.map((node) => [node, [SECRET]])) },
   hasRecords: own.length > 0,
@@ -22,33 +22,53 @@ const [USUAL, TAKEN] = ['http://127.0.0.1:8000', 'http://127.0.0.1:4711'] as con
 
 describe('in development', () => {
   test.each<[string, readonly string[], StorageBefore, unknown]>([
-    ['a new box', [], NEW, { ifFree: 8000 }],
-    ['a new box on any free ports', ['--port', '0'], NEW, 0],
-    ['a box that is told a port', ['--storage-port', '8001'], NEW, 8001],
-    ['a box that is told a URL', ['--storage-url', 'http://192.168.1.9:8000'], NEW, 8000],
-    ['a box that is told of another storage server', ['--storage-node', 'http://127.0.0.1:5000'], NEW, undefined],
-    ['a box from before there was a storage service', [], leftBy(['http://127.0.0.1:8000']), { ifFree: 8000 }],
-    ['the same, on any free ports', ['--port', '0'], leftBy(['http://127.0.0.1:8000']), { ifFree: 8000 }],
-    ['a box that took any free port', ['--port', '0'], leftBy([TAKEN], [TAKEN]), { ifFree: 4711 }],
-    ['the same, at its next start on the usual ports', [], leftBy([TAKEN], [TAKEN]), { ifFree: 4711 }],
-    ['a box that has had another storage server since', [], leftBy([USUAL, TAKEN], [USUAL]), { ifFree: 8000 }],
-    ['a box whose port was changed, and is told no more', [], leftBy([USUAL, TAKEN], [USUAL, TAKEN]), { ifFree: 4711 }],
-    ['a box that used another storage server until now', [], leftBy(['http://127.0.0.1:5000']), { ifFree: 8000 }],
+    ['a new box uses port 8000 if it is free', [], NEW, { ifFree: 8000 }],
+    ['a new box with --port 0 uses any free port', ['--port', '0'], NEW, 0],
+    ['--storage-port sets the port', ['--storage-port', '8001'], NEW, 8001],
+    ['--storage-url requires port 8000', ['--storage-url', 'http://192.168.1.9:8000'], NEW, 8000],
+    ['--storage-node disables the service', ['--storage-node', 'http://127.0.0.1:5000'], NEW, undefined],
+    [
+      'a box from a release without the service prefers port 8000',
+      [],
+      leftBy(['http://127.0.0.1:8000']),
+      { ifFree: 8000 },
+    ],
+    [
+      'a box from a release without the service prefers port 8000 even with --port 0',
+      ['--port', '0'],
+      leftBy(['http://127.0.0.1:8000']),
+      { ifFree: 8000 },
+    ],
+    ['a randomly chosen port is reused', ['--port', '0'], leftBy([TAKEN], [TAKEN]), { ifFree: 4711 }],
+    ['a randomly chosen port is reused even without --port 0', [], leftBy([TAKEN], [TAKEN]), { ifFree: 4711 }],
+    ['the port is reused after a period with an external node', [], leftBy([USUAL, TAKEN], [USUAL]), { ifFree: 8000 }],
+    [
+      'the most recent port is reused when --storage-port is dropped',
+      [],
+      leftBy([USUAL, TAKEN], [USUAL, TAKEN]),
+      { ifFree: 4711 },
+    ],
+    [
+      'a box that used only an external node prefers port 8000',
+      [],
+      leftBy(['http://127.0.0.1:5000']),
+      { ifFree: 8000 },
+    ],
   ])('%s', (_, parameters, known, port) => expect(storagePort(configOf(parameters), known)).toEqual(port));
 
   test.each([
     [[], 8000, 'http://127.0.0.1:8000'],
     [['--port', '0'], 4711, 'http://127.0.0.1:4711'],
-    // Another program has the port: people are sent there, as before there was a storage service.
+    // Another program has the port. Users are sent to it, as in releases without a storage service.
     [[], 0, 'http://127.0.0.1:8000'],
     [['--storage-node', 'http://127.0.0.1:5000'], 0, 'http://127.0.0.1:5000'],
     [['--storage-url', 'http://192.168.1.9:8000'], 8000, 'http://192.168.1.9:8000'],
     [['--url', 'http://localhost:8080'], 8000, 'http://localhost:8080'],
-  ])('%j and port %d send people to %s', (parameters, port, node) =>
+  ])('%j with port %d assigns users to %s', (parameters, port, node) =>
     expect(storageNodeOf(configOf(parameters), port)).toBe(node),
   );
 
-  test('people keep their address when another program has its port for once', () => {
+  test('users keep their node address while another program occupies its port', () => {
     const config = configOf(['--port', '0']);
     const wish = storagePort(config, leftBy([TAKEN], [TAKEN]));
     expect(storageNodeOf(withStorageNode(config, wish, 0), 0)).toBe(TAKEN);
@@ -58,7 +78,7 @@ describe('in development', () => {
   test.each([
     [[], '127.0.0.1'],
     [['--listen', '0.0.0.0'], '0.0.0.0'],
-    // People are sent to 127.0.0.1 still.
+    // The node URL is still on 127.0.0.1.
     [['--listen', '192.168.1.9'], '127.0.0.1'],
     [['--listen', '192.168.1.9', '--storage-url', 'http://192.168.1.9:8000'], '192.168.1.9'],
   ])('%j listens on %s', (parameters, host) => expect(storageHostOf(configOf(parameters))).toBe(host));
@@ -67,30 +87,40 @@ describe('in development', () => {
 describe('in production', () => {
   const others = leftBy(['https://storage.example.org']);
   test.each<[string, readonly string[], StorageBefore, unknown]>([
-    ['a new box, also one from before that has no node yet', [], NEW, { ifFree: 8000 }],
-    ['a box whose operator has added nodes', [], others, undefined],
-    ['the same, with a port, as templates have it for each box', ['--storage-port', '8001'], others, undefined],
-    ['the same, when its operator asks for it by a URL', ['--storage-url', URL], others, 8000],
-    ['a storage server of somebody else at the URL of the token server', [], leftBy([URL]), undefined],
-    // It would rather not start than lose people's data from sight.
-    ['a box that has data of people', [], leftBy([URL, 'https://storage.example.org'], [URL]), 8000],
-    ['a box that is told of another storage server', ['--storage-node', 'https://s.example.org'], NEW, undefined],
-    ['a URL that is too long for a node', ['--token-url', `${URL}/${'a'.repeat(64)}`], NEW, undefined],
+    ['a box without nodes uses port 8000 if it is free', [], NEW, { ifFree: 8000 }],
+    ['operator-added nodes disable the service', [], others, undefined],
+    [
+      'operator-added nodes disable the service even with --storage-port, which the templates always set',
+      ['--storage-port', '8001'],
+      others,
+      undefined,
+    ],
+    ['--storage-url enables the service alongside operator-added nodes', ['--storage-url', URL], others, 8000],
+    ['an external node at the token server URL disables the service', [], leftBy([URL]), undefined],
+    // Failing to start is better than making the users' data unreachable.
+    ['a box with Sync data requires port 8000', [], leftBy([URL, 'https://storage.example.org'], [URL]), 8000],
+    ['--storage-node disables the service', ['--storage-node', 'https://s.example.org'], NEW, undefined],
+    [
+      'a token server URL that is too long for a node disables the service',
+      ['--token-url', `${URL}/${'a'.repeat(64)}`],
+      NEW,
+      undefined,
+    ],
   ])('%s', (_, parameters, known, port) =>
     expect(storagePort(configOf([...PRODUCTION, ...parameters]), known)).toEqual(port),
   );
 
-  test('nodes whose secrets are derived from a master were added by an operator', () => {
+  test('secrets derived from a master secret count as operator-added nodes', () => {
     const nodeSecrets = { kind: 'derived' as const, masters: ['a'.repeat(64)] };
     expect(storagePort(configOf(PRODUCTION), { ...NEW, nodeSecrets })).toBeUndefined();
   });
 
-  test('without a token server there is none', () => {
+  test('the service is disabled without a token server', () => {
     const parameters = [...PRODUCTION.slice(0, -2), '--public-url', URL];
     expect(storagePort(configOf(parameters), NEW)).toBeUndefined();
   });
 
-  test('people find it at the URL of the token server, unless it has its own', () => {
+  test('the storage URL defaults to the token server URL', () => {
     expect(storageNodeOf(configOf(PRODUCTION), 8000)).toBe(URL);
     const elsewhere = 'https://storage.example.org';
     expect(storageNodeOf(configOf([...PRODUCTION, '--storage-url', elsewhere]), 8000)).toBe(elsewhere);

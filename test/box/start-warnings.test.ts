@@ -1,4 +1,4 @@
-/** What a box says at its start of all that starts and yet cannot work, and what it refuses before anything runs. */
+/** Tests the box's startup warnings and its checks of secret files. */
 
 import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,7 @@ const PRODUCTION = [
 const USUAL = 'http://127.0.0.1:8000';
 const NOTHING_BEFORE = { hasRecords: false, addresses: [] as readonly string[], people: new Map<string, number>() };
 
-/** What a start doubts, in sentences that begin with the names that whoever starts it gave to its settings. */
+/** Returns the warnings, and asserts that each starts with an option or variable name. */
 function doubtsOf(
   asked: StartRequest,
   {
@@ -63,7 +63,7 @@ test.each([
     [...PRODUCTION, '--token-port', '9002', '--storage-node', 'https://s.example.org'],
     ['--token-url', '--token-port', '--storage-node'],
   ],
-])('%j starts, and says that something is wrong with %j', (parameters, settings) => {
+])('%j warns about %j', (parameters, settings) => {
   expect(doubted(parameters)).toEqual(settings);
 });
 
@@ -75,43 +75,43 @@ test.each([
   [[...PRODUCTION, '--listen', '0.0.0.0', '--token-url', 'https://tokens.example.org']],
   [['--storage-node', 'http://127.0.0.1:8000']],
   [['--listen', '192.168.1.9', '--smtp', 'localhost', '--storage-url', 'http://192.168.1.9:8000']],
-])('of %j nothing is said', (parameters) => expect(doubted(parameters)).toEqual([]));
+])('%j produces no warnings', (parameters) => expect(doubted(parameters)).toEqual([]));
 
 test.each([
-  [[], 'people are sent to that program for their data, at http://127.0.0.1:8000'],
-  [[...PRODUCTION, '--token-url', 'https://tokens.example.org'], 'nobody can sync yet'],
-])('%j says what follows when another program has the port of the storage service', (parameters, meaning) => {
+  [[], 'users are sent to that program for their data, at http://127.0.0.1:8000'],
+  [[...PRODUCTION, '--token-url', 'https://tokens.example.org'], 'users cannot sync yet'],
+])('%j explains the consequence of a busy storage port', (parameters, meaning) => {
   expect(doubtsOf({ parameters, environment: {} }, { isStoragePortTaken: true })).toEqual([
     expect.stringMatching(new RegExp(`^--storage-port: .*${meaning}`)),
   ]);
 });
 
-test('a box that has the data itself asks for its port back', () => {
+test('a box with Sync data advises freeing the storage port', () => {
   const before = { hasRecords: true, addresses: [USUAL], people: new Map([[USUAL, 3]]) };
   expect(doubtsOf({ parameters: [], environment: {} }, { isStoragePortTaken: true, before })).toEqual([
-    expect.stringMatching(/^--storage-port: .*end that program/),
+    expect.stringMatching(/^--storage-port: .*stop that program/),
   ]);
 });
 
-test('a new storage service at the address of another one says how people get their data back', () => {
+test("warns when a new storage service takes over an external server's address", () => {
   const before = { ...NOTHING_BEFORE, people: new Map([[USUAL, 3]]) };
   const doubts = (parameters: readonly string[], changes = {}) =>
     doubtsOf({ parameters, environment: {} }, { isStoragePortTaken: false, before: { ...before, ...changes } });
   expect(doubts([])).toEqual([
-    expect.stringMatching(/^--storage-node: .*people have had.*with --storage-node http:\S+:8000$/),
+    expect.stringMatching(/^--storage-node: .*users have stored.*with --storage-node http:\S+:8000$/),
   ]);
   expect(doubts(['--storage-node', USUAL])).toEqual([]);
   expect(doubts([], { hasRecords: true, addresses: [USUAL] })).toEqual([]);
   expect(doubts([], { people: new Map([[USUAL, 0]]) })).toEqual([]);
 });
 
-test('variables that a command line takes the place of are named', () => {
+test('lists the variables that are ignored because options were given', () => {
   expect(doubted(['--port', '0'], { BOX_PUBLIC_URL: 'https://accounts.example.org', PATH: '/bin' })).toEqual([
     'BOX_PUBLIC_URL',
   ]);
 });
 
-test('secrets of the box that others may read, as after a copy, are closed; one that is broken is named', async () => {
+test('makes a world-readable secret private, and rejects a corrupt one', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
   (await openDataFolder(folder)).release();
   const secret = join(folder, 'secrets/token-signing.json');

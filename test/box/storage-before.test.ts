@@ -1,4 +1,4 @@
-/** What a box knows at its start of where people have their data, from the files of its services. */
+/** Tests reading the storage history from the box's databases at startup. */
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,20 +20,20 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-test('a new box knows nothing, and makes no file by asking', () => {
+test('returns an empty history for a new box and creates no files', () => {
   const nothing = { nodeSecrets, hasRecords: false, addresses: [], people: new Map() };
   expect(readStorageBefore(files, nodeSecrets)).toEqual(nothing);
   expect(readStorageBefore(files, nodeSecrets)).toEqual(nothing);
 });
 
-test('the address that the storage service had last is the last one, also when it had it before', () => {
+test('lists the most recent address last, even if it was used before', () => {
   const database = openRecords(files.recordsFile);
   for (const address of [FIRST, SECOND, FIRST]) rememberAddress(database, address);
   database.close();
   expect(readStorageBefore(files, nodeSecrets)).toMatchObject({ hasRecords: true, addresses: [SECOND, FIRST] });
 });
 
-test('people are counted by their nodes', async () => {
+test('counts users per node', async () => {
   const store = openEmbedded(files.sqliteFile);
   await store.addNode('sync-1.5', { node: FIRST, capacity: 10 });
   const user = { service: 'sync-1.5', email: 'a@accounts.example' };
@@ -42,7 +42,7 @@ test('people are counted by their nodes', async () => {
   expect(readStorageBefore(files, nodeSecrets).people).toEqual(new Map([[FIRST, 1]]));
 });
 
-test('damaged files are left to the services that need them', () => {
+test('ignores corrupt databases', () => {
   for (const file of Object.values(files)) writeFileSync(file, 'x'.repeat(5000));
   expect(readStorageBefore(files, nodeSecrets)).toMatchObject({ hasRecords: true, addresses: [], people: new Map() });
 });

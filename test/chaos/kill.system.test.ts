@@ -1,4 +1,4 @@
-/** Kills under load: the box heals, and every acknowledged write is there. Slow by its nature. */
+/** Chaos test that kills processes under load, then checks that the box recovers and loses no acknowledged write. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
@@ -9,7 +9,7 @@ import { until } from '../support/until.ts';
 import { startPeople } from './people.ts';
 
 const KILLS = 20;
-/** Every so many kills it is the box itself that is killed, and then started again by hand. */
+/** Every nth kill targets the box process itself, which the test then restarts. */
 const BOX_KILLED_EVERY = 10;
 const BETWEEN_KILLS_MS_MIN = 200;
 const BETWEEN_KILLS_MS_MAX = 1400;
@@ -20,7 +20,7 @@ const ACKNOWLEDGED_PER_KILL_MIN = 10;
 const TEST_MS_MAX = 600_000;
 
 test(
-  `after ${KILLS} kills of any process at any moment, every acknowledged write is there`,
+  `no acknowledged write is lost after ${KILLS} random process kills`,
   async () => {
     let box = await startBox();
     const { accountsUrl, dataFolder } = box;
@@ -46,7 +46,7 @@ test(
       await until('enough acknowledged requests', hasEnough, { msMax: HEAL_MS_MAX });
       await people.stop();
       expect(people.wrongs).toEqual([]);
-      // Each kind of process was hit, else the test proves less than it says.
+      // Check that every kind of process was killed at least once.
       expect(Object.keys(killed).sort()).toEqual(
         ['box', 'dbwriter', 'keysigner', 'mail-sink', 'stretcher', 'syncstorage', 'tokenserver', 'webhead'].sort(),
       );
@@ -60,7 +60,7 @@ test(
   TEST_MS_MAX,
 );
 
-/** Kills one of the processes below the box, of the kind that was hit least. @returns what it ran */
+/** Kills a child process of the kind that has been killed least often. @returns its program name */
 async function killOne(box: TestBox, killed: Readonly<Record<string, number>>, random: Random): Promise<string> {
   for (;;) {
     const processes = (await box.processes()).flatMap(({ pid, command }) => {
@@ -73,7 +73,7 @@ async function killOne(box: TestBox, killed: Readonly<Record<string, number>>, r
         process.kill(chosen.pid, 'SIGKILL');
         return chosen.name;
       } catch {
-        // It had just ended with its parent: another one then.
+        // The process has just exited with its parent, so pick another.
       }
     }
     await wait(BETWEEN_KILLS_MS_MIN);
@@ -96,7 +96,7 @@ async function healed({
       () => 0,
     );
     if (status === 200 && people.lastAcknowledgedAt() > acknowledgedAfter) return;
-    if (Date.now() > deadline) throw new Error(`not healed: the heartbeat answers ${status}`);
+    if (Date.now() > deadline) throw new Error(`the box did not recover: the heartbeat responded with ${status}`);
     await wait(100);
   }
 }

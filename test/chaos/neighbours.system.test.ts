@@ -1,4 +1,7 @@
-/** A part of the service is gone, or hangs: what needs it is refused, and everything else goes on. The benchmark `box.unavailable` measures how fast. */
+/**
+ * Tests that a crashed or hung service fails only the requests that depend on it. The `box.unavailable` benchmark
+ * measures how quickly they fail.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -12,7 +15,7 @@ const UNAVAILABLE = { errno: 201, statusCode: 503, extras: { retryAfter: expect.
 
 let box: TestBox;
 let client: ReturnType<typeof createAccountsClient>;
-/** Has the default retries, as real clients do. */
+/** A client with the default retries, like a real one. */
 let patient: typeof client;
 let email: string;
 let sessionToken: string;
@@ -21,7 +24,7 @@ beforeAll(async () => {
   box = await startBox({ isInMemory: true });
   client = createAccountsClient({ url: box.accountsUrl, retriesMax: 0 });
   email = `${randomBytes(6).toString('hex')}@example.org`;
-  // On a machine that is busy with other tests, the first hash of a box may wait for too long.
+  // On a busy host, the first password hash may time out in the queue.
   patient = createAccountsClient({ url: box.accountsUrl });
   ({ sessionToken } = await patient.createAccount({ email, password: PASSWORD, preVerified: true }));
   deviceId = (await patient.putDevice(sessionToken, { name: 'device', type: 'desktop' })).id;
@@ -34,10 +37,13 @@ const sign = () => client.signCertificate(sessionToken, { publicKey: PUBLIC_KEY,
 const login = () => client.login({ email, password: PASSWORD });
 const write = () => client.putDevice(sessionToken, { id: deviceId, name: 'device' });
 
-/** `gone` keeps being killed for as long as the work takes; `hanging` takes calls and answers none. */
+/**
+ * `gone` kills the process repeatedly during the test. `hanging` suspends it, so it accepts connections but never
+ * responds.
+ */
 describe.each(['gone', 'hanging'] as const)('while the dbwriter is %s', (way) => {
   test(
-    'reads and signs go on, writes and logins are refused, and everything recovers',
+    'reads and signing succeed, writes and logins fail, and the service recovers',
     async () => {
       await without(box, { role: 'dbwriter', way }, async () => {
         await soon(() => client.emailStatus(sessionToken));
@@ -54,7 +60,7 @@ describe.each(['gone', 'hanging'] as const)('while the dbwriter is %s', (way) =>
 
 describe.each(['gone', 'hanging'] as const)('while the keysigner is %s', (way) => {
   test(
-    'reads and writes go on, signs are refused, and everything recovers',
+    'reads and writes succeed, signing fails, and the service recovers',
     async () => {
       await without(box, { role: 'keysigner', way }, async () => {
         await soon(() => client.emailStatus(sessionToken));
@@ -69,7 +75,7 @@ describe.each(['gone', 'hanging'] as const)('while the keysigner is %s', (way) =
 
 describe.each(['gone', 'hanging'] as const)('while the stretcher is %s', (way) => {
   test(
-    'everything without a password goes on',
+    'requests without a password succeed',
     async () => {
       await without(box, { role: 'stretcher', way }, async () => {
         await soon(() => client.emailStatus(sessionToken));
@@ -83,9 +89,9 @@ describe.each(['gone', 'hanging'] as const)('while the stretcher is %s', (way) =
   );
 });
 
-describe.each(['gone', 'hanging'] as const)('while no mail can be sent (%s)', (way) => {
+describe.each(['gone', 'hanging'] as const)('while the mail server is %s', (way) => {
   test(
-    'nobody waits for it: a sign-up stands, mails that are asked for are taken, a password is changed',
+    'sign-up, email requests and password changes still succeed',
     async () => {
       const other = `${randomBytes(6).toString('hex')}@example.org`;
       await without(box, { role: 'mail-sink', way }, async () => {
@@ -103,7 +109,7 @@ describe.each(['gone', 'hanging'] as const)('while no mail can be sent (%s)', (w
   );
 });
 
-/** Does something while a role of the box is not there. */
+/** Runs `work` while a role is killed or suspended. */
 async function without(
   { processes }: TestBox,
   { role, way }: { role: string; way: 'gone' | 'hanging' },
@@ -114,11 +120,11 @@ async function without(
     try {
       process.kill(pid, name);
     } catch {
-      // It had just ended.
+      // The process has already exited.
     }
   };
   if (way === 'hanging') {
-    // It may just be starting again after it was gone.
+    // The process may still be restarting after the previous test.
     let hanging = await find();
     while (hanging.length === 0) {
       await new Promise((resolve) => setTimeout(resolve, 20));

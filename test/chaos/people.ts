@@ -1,4 +1,4 @@
-/** People who use a box all the time, and remember what it acknowledged to them. */
+/** Simulated users who send continuous traffic to a box and record which writes it acknowledged. */
 
 import { randomBytes } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -7,29 +7,29 @@ import { createAccountsClient } from '../../app/client/client.ts';
 import { AccountsError } from '../../app/client/errors.ts';
 
 const PASSWORD = 'a password under fire';
-/** A request that was cut off may still be on its way to the store: the next one of this person waits a little. */
+/** Pause after a failure, because the interrupted request may still reach the store. */
 const AFTER_FAILURE_MS = 150;
 const BETWEEN_REQUESTS_MS = 10;
-/** A password is stretched here and there: more of them would leave no time to anybody else. */
+/** Both client and server hash passwords, so a higher rate would starve other requests of CPU. */
 const BETWEEN_PASSWORDS_MS = 300;
 const REQUEST_MS_MAX = 10_000;
-/** For requests before and after the kills, which must succeed. */
+/** Timeout for the setup and verification requests, which must succeed. */
 const PATIENT_MS_MAX = 90_000;
 
-/** `unavailable` and cut-off requests may have been done or not; any other refusal is a fault of the service. */
+/** Sends a request. The outcome of an unavailable or interrupted request is unknown. Any other error is a bug. */
 type Ask = <Answer>(request: () => Promise<Answer>) => Promise<{ answer: Answer } | undefined>;
 
 interface People {
-  /** Requests that were acknowledged so far. */
+  /** The number of acknowledged requests so far. */
   acknowledged(): number;
   /** Whether at least one sign-up and one sign-out were acknowledged. */
   hasEachKind(): boolean;
-  /** When the last one was, in ms since the epoch. */
+  /** The time of the last acknowledgment, in ms since the epoch. */
   lastAcknowledgedAt(): number;
-  /** Refusals that no fault of a process explains. */
+  /** API errors that a killed process does not explain. */
   readonly wrongs: string[];
   stop(): Promise<void>;
-  /** Reads all that was acknowledged back. @throws when any of it is not there */
+  /** Reads back every acknowledged write. @throws if any is missing */
   verify(url: string): Promise<void>;
 }
 
@@ -40,7 +40,7 @@ interface Renamer {
   attempted: number;
 }
 
-/** Makes the people, and lets them loose: some rename a device again and again, some sign up, some end their sessions. */
+/** Starts users who repeatedly rename a device, sign up, or sign in and out. */
 export async function startPeople(url: string, { renamers }: { renamers: number }): Promise<People> {
   const client = clientOf(url);
   const wrongs: string[] = [];
@@ -138,7 +138,7 @@ function patientClientOf(url: string) {
   return createAccountsClient({ url, timeoutMs: PATIENT_MS_MAX });
 }
 
-/** A client that repeats nothing by itself, so that what is counted is what was sent. */
+/** Creates a client without retries, so that each counted request is sent exactly once. */
 function clientOf(url: string) {
   return createAccountsClient({ url, retriesMax: 0, timeoutMs: REQUEST_MS_MAX });
 }

@@ -1,4 +1,6 @@
-/** Webheads are replaced one after the other under load, and no request fails. Slow: it waits for whole drains. */
+/**
+ * Tests that rolling restarts of the webhead workers fail no requests. Slow, because it waits for connection draining.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -23,7 +25,7 @@ afterAll(async () => {
 }, TEST_MS_MAX);
 
 test(
-  'a rolling restart by SIGHUP fails no request of clients that keep their connections',
+  'a rolling restart on SIGHUP fails no requests on keep-alive connections',
   async () => {
     const { primary, workers } = await webheads(box);
     await underLoad(box, async () => {
@@ -35,7 +37,7 @@ test(
 );
 
 test(
-  'SIGTERM to one worker after the other fails no request',
+  'sending SIGTERM to each worker in turn fails no requests',
   async () => {
     const { workers } = await webheads(box);
     await underLoad(box, async () => {
@@ -48,7 +50,7 @@ test(
   TEST_MS_MAX,
 );
 
-/** Keeps clients asking, reading and writing, while something happens. @throws when any request failed */
+/** Sends reads and writes continuously while the action runs. @throws if any request fails */
 async function underLoad({ accountsUrl }: TestBox, happening: () => Promise<void>): Promise<void> {
   const agent = new Agent({ connections: CLIENTS, pipelining: 1 });
   const fetch = ((url: string, init: object) =>
@@ -70,7 +72,7 @@ async function underLoad({ accountsUrl }: TestBox, happening: () => Promise<void
   const all = Promise.all(people);
   await Promise.race([all, happening()]);
   await wait(500);
-  // A slow machine is given longer, up to the limit of the test, and not asked for less.
+  // On a slow host, wait longer for the minimum request count, up to the test timeout.
   const enough = async () => {
     while (asking && answered <= ANSWERED_MIN) await wait(50);
   };
@@ -81,7 +83,7 @@ async function underLoad({ accountsUrl }: TestBox, happening: () => Promise<void
   await agent.close();
 }
 
-/** The primary of the webheads and its workers, which run the same program. */
+/** Finds the pids of the webhead's primary and workers, which run the same program. */
 async function webheads({ processes }: TestBox): Promise<{ primary: number; workers: number[] }> {
   const pids = (await processes()).filter(({ command }) => command.includes('/webhead.js')).map(({ pid }) => pid);
   const found = await Promise.all(pids.map(async (pid) => ({ pid, parent: await parentOf(pid) })));
@@ -90,18 +92,18 @@ async function webheads({ processes }: TestBox): Promise<{ primary: number; work
   return { primary, workers: alive.map(({ pid }) => pid).filter((pid) => pid !== primary) };
 }
 
-/** Nothing for a process that ended since it was listed. */
+/** Returns undefined if the process has exited. */
 async function parentOf(pid: number): Promise<number | undefined> {
   const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => undefined);
   return stat === undefined ? undefined : Number(stat.split(') ')[1]?.split(' ')[1]);
 }
 
-/** Waits until other workers serve in place of these. */
+/** Waits until the old workers have been replaced by listening ones. */
 async function replaced(where: TestBox, { old, count }: { old: readonly number[]; count: number }): Promise<void> {
   const deadline = Date.now() + REPLACED_MS_MAX;
   for (;;) {
     const { workers } = await webheads(where);
-    const isServing = (pid: number) => where.logs().includes(`"worker":${pid},"msg":"a worker listens"`);
+    const isServing = (pid: number) => where.logs().includes(`"worker":${pid},"msg":"a worker is listening"`);
     if (workers.length === count && workers.every((pid) => !old.includes(pid) && isServing(pid))) return;
     if (Date.now() > deadline) throw new Error(`workers ${old} were not replaced by others: ${workers}`);
     await wait(50);

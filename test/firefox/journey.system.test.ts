@@ -1,4 +1,7 @@
-/** What a person does with Firefox and an account of ours, from the first sign-up to the end of the account. Slow: real browsers, one after the other. */
+/**
+ * End-to-end test of an account's lifecycle in Firefox, from sign-up to deletion. Slow, because it drives real
+ * browsers.
+ */
 
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -21,14 +24,14 @@ const FIREFOX_ID = '5882386c6d801776';
 const [PASSWORD, CHANGED, RESET] = ['the first password', 'the second password', 'the third password'];
 const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon' };
 
-(hasFirefox() ? describe : describe.skip)('a person with Firefox', () => {
+(hasFirefox() ? describe : describe.skip)('a Firefox user', () => {
   let front: RecordingForwarder;
   let tokensFront: RecordingForwarder;
   let box: TestBox;
   let client: AccountsClient;
   let first: TestFirefox;
   let second: TestFirefox;
-  /** Everything that only the person and their browsers may know. */
+  /** Passwords and keys that must never reach the server. */
   const secrets: string[] = [PASSWORD, CHANGED, RESET];
   beforeAll(async () => {
     [front, tokensFront] = await Promise.all([startRecordingForwarder(), startRecordingForwarder()]);
@@ -60,7 +63,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
     for (const [name, value] of Object.entries(values)) await page.locator(`#${form} [name=${name}]`).fill(value);
     await page.locator(`#${form} button[type=submit]`).click();
   };
-  /** The record by which Firefox describes what it stores. The person is the only user of the storage service. */
+  /** Reads the `meta/global` record of the storage service's only user. */
   const storedGlobal = () => {
     const database = new DatabaseSync(join(box.dataFolder, 'records.sqlite'), { readOnly: true });
     const uid = Number(database.prepare('SELECT uid FROM users').get()?.['uid']);
@@ -69,7 +72,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
     database.close();
     return JSON.parse(payload);
   };
-  /** The key as we derive it, who know the password. */
+  /** Derives the expected Sync key from the password, independently of Firefox. */
   const expectedKey = async (password: string) => {
     const session = await client.login({ email: EMAIL, password, keys: true });
     const { kB } = await client.fetchKeys({
@@ -85,7 +88,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
   };
 
   test(
-    'signs up, chooses what to sync, follows the link of the mail, and Firefox syncs',
+    'signs up, chooses what to sync, verifies the email address, and syncs',
     async () => {
       const page = await first.openSignIn();
       await page.locator('#to-sign-up').click();
@@ -109,7 +112,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
   );
 
   test(
-    'has the bookmark on a second Firefox, also when the server was started anew in between',
+    'gets the bookmark in a second Firefox after a server restart',
     async () => {
       await box.stop({ keepData: true });
       await openBox(box.dataFolder);
@@ -123,7 +126,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
   );
 
   test(
-    'changes the password: this Firefox goes on, the other asks for the new one, and both keep their keys',
+    'changes the password: this Firefox stays signed in, the other must sign in again, and both keep their keys',
     async () => {
       const before = (await first.signedInUser())?.scopedKeys;
       const page = await first.browser.newPage();
@@ -154,12 +157,12 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
   );
 
   test(
-    'resets a forgotten password: there are new keys, and Firefox asks to sign in again',
+    'resets a forgotten password, signs in again and gets new keys',
     async () => {
       const before = await expectedKey(CHANGED);
       const { passwordForgotToken } = await client.sendForgotCode(EMAIL);
       let code = '';
-      await until('the mail of the reset', async () => {
+      await until('the password reset email', async () => {
         const mails = JSON.stringify(await mailsOf(box.mailUrl, EMAIL, 1));
         [, code = ''] = /complete_reset_password\S*?code=([0-9a-f]{32})/.exec(mails) ?? [];
         return code !== '';
@@ -179,7 +182,7 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
   );
 
   test(
-    'signs out, and in again, and deletes the account',
+    'signs out, signs in again, and deletes the account',
     async () => {
       await first.signOut();
       await until('signed out', async () => (await first.signedInUser()) === undefined);
@@ -197,9 +200,9 @@ const BOOKMARK = { title: 'The tide tables', url: 'https://tides.example/lisbon'
     STEP_MS,
   );
 
-  test('told the server neither a password nor a key, and nobody beyond this machine anything', async () => {
+  test('never sent a password or key to the server, or contacted an external host', async () => {
     const received = [...front.received, ...tokensFront.received].join('\n');
-    // It is all there: what is told openly is found.
+    // Confirm that the recording works, by finding values that are sent openly.
     expect(received).toContain(EMAIL);
     expect(received).toContain('"keys_jwe"');
     expect(secrets.filter((secret) => received.includes(secret))).toEqual([]);

@@ -1,4 +1,7 @@
-/** An unmodified Firefox that was told nothing but our address. Slow: a real browser. */
+/**
+ * Tests service discovery in an unmodified Firefox that is configured with only the accounts URL. Slow, because it
+ * drives a real browser.
+ */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { startBox, type TestBox } from '../support/box.ts';
@@ -6,7 +9,7 @@ import { hasFirefox, startFirefox, type TestFirefox } from '../support/firefox.t
 
 const STEP_MS = 90_000;
 
-(hasFirefox() ? describe : describe.skip)('a Firefox that knows our address, and takes our certificate', () => {
+(hasFirefox() ? describe : describe.skip)("Firefox configured with the box's URL and certificate", () => {
   let box: TestBox;
   let firefox: TestFirefox;
   beforeAll(async () => {
@@ -19,7 +22,7 @@ const STEP_MS = 90_000;
   }, STEP_MS);
 
   test(
-    'begins to sign in at our root, and learns from us where the rest is',
+    'starts sign-in at the root URL and discovers the token server',
     async () => {
       const page = await firefox.openSignIn();
       const { origin, pathname, searchParams } = new URL(page.url());
@@ -40,5 +43,5 @@ const STEP_MS = 90_000;
     STEP_MS,
   );
 
-  test('wants nothing beyond this machine', () => expect(firefox.refused).toEqual([]));
+  test('contacts no external host', () => expect(firefox.refused).toEqual([]));
 });

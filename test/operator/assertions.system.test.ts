@@ -1,4 +1,4 @@
-/** Users of a load test, from the command that vouches for them to the tokens of a real box. Slow: it starts one. */
+/** Exchanges the output of `picl-idp assertions` for tokens. Slow, because it starts a real box. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { startBox, type TestBox } from '../support/box.ts';
@@ -24,7 +24,7 @@ const ask = async (assertion: string) => {
   return uid ?? `${response.status} ${status}`;
 };
 
-test('new users are given a node each time, and known ones are found again', async () => {
+test('new users get distinct uids, and --known users keep theirs', async () => {
   const fresh = await Promise.all((await assertions('--count', '3')).map(ask));
   const known = await Promise.all((await assertions('--count', '3', '--known')).map(ask));
   expect(new Set([...fresh, ...known]).size).toBe(6);
@@ -37,16 +37,16 @@ test.each([
   ['malformed', '401 invalid-credentials'],
   ['expired', '401 invalid-timestamp'],
   ['forged', '401 invalid-credentials'],
-])('an assertion that is %s is refused', async (flaw, answer) => {
+])('the token server rejects an assertion with --flaw %s', async (flaw, answer) => {
   const [assertion = ''] = await assertions('--flaw', flaw);
   expect(await ask(assertion)).toBe(answer);
 });
 
 test.each([
   [['--audience', 'nowhere'], 'an http or https URL'],
-  [['--audience', 'http://a', '--count', '0'], 'a whole number from 1 to 1000000'],
+  [['--audience', 'http://a', '--count', '0'], 'an integer from 1 to 1000000'],
   [['--audience', 'http://a', '--flaw', 'odd'], 'unreachable, malformed, expired, forged'],
-])('%j is refused', async (parameters, message) => {
+])('rejects %j', async (parameters, message) => {
   const { code, stdout, stderr } = await piclIdp(['assertions', ...parameters]);
   expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
   expect(stderr).toContain(message);

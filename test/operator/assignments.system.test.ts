@@ -1,4 +1,4 @@
-/** Operators' commands on storage nodes and their users, against a real box and real requests to nodes. Slow: it starts a box. */
+/** Tests the `nodes`, `users`, `secrets` and `purge` commands against a real box. Slow, because it starts the box. */
 
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -18,7 +18,7 @@ const NOWHERE = 'https://gone.example.org';
 
 let first: StorageNode;
 let second: StorageNode;
-/** What the second node says instead of the token's payload. */
+/** Overrides the second node's response, which by default echoes the token's payload. */
 let secondSays: NodeAnswer | undefined;
 let box: TestBox;
 beforeAll(async () => {
@@ -40,7 +40,7 @@ const newPerson = () => {
   people += 1;
   return createSyncPerson(box, `person${people}@example.org`);
 };
-/** What an operator copies from the terminal to the node. */
+/** Configures a node with the secrets that a command printed, as an operator would. */
 const giveSecrets = (node: StorageNode, printed: string) => {
   const line = printed.split('\n').find((one) => one.trim().startsWith(`${node.url},`)) ?? '';
   const secrets = line
@@ -55,14 +55,14 @@ const giveSecrets = (node: StorageNode, printed: string) => {
 let person: SyncPerson;
 
 test(
-  'the box has one node; another one is added with a secret, which it needs',
+  "nodes add prints the new node's secret, and reports a duplicate",
   async () => {
     expect(await answer('nodes', 'list')).toMatchObject([{ node: first.url, load: 0, closed: false, down: false }]);
-    // One as a process of its own, as operators run them all.
+    // Run this command as a real subprocess. The others run in process.
     const added = await piclIdp(['nodes', 'add', second.url, '--capacity', '50', '--data', box.dataFolder]);
     expect([added.code, giveSecrets(second, added.stdout)]).toEqual([0, 1]);
     const again = await operate('nodes', 'add', `${second.url}/`, '--capacity', '50');
-    expect([again.code, again.stderr]).toEqual([1, expect.stringContaining(`known node ${second.url}`)]);
+    expect([again.code, again.stderr]).toEqual([1, expect.stringContaining(`node ${second.url} already exists`)]);
     expect(giveSecrets(second, again.stdout)).toBe(1);
     expect((await operate('nodes', 'list')).stdout).toMatch(/^node +users +capacity +state\n(.*open\n){2}$/);
   },
@@ -70,7 +70,7 @@ test(
 );
 
 test(
-  'a closed node gets nobody, and a user can be shown',
+  'a closed node gets no new users, and users show reports the assignment',
   async () => {
     expect((await operate('nodes', 'update', first.url, '--closed')).code).toBe(0);
     person = await newPerson();
@@ -82,19 +82,19 @@ test(
       node: second.url,
       retired: false,
     });
-    // With capitals, as a person may type it.
+    // The lookup is case-insensitive.
     expect(await answer('users', 'show', person.mailbox.toUpperCase())).toMatchObject({ uid: body.uid });
     expect((await operate('users', 'show', 'nobody@example.org')).stderr).toMatch(/^unknown user nobody@example.org:/);
     const alone = await operate('users', 'migrate', person.mailbox);
-    expect([alone.code, alone.stderr]).toEqual([1, expect.stringContaining('no other node has room')]);
-    expect((await operate('nodes', 'drain', second.url)).stderr).toContain('no other node has room');
+    expect([alone.code, alone.stderr]).toEqual([1, expect.stringContaining('no other node has capacity')]);
+    expect((await operate('nodes', 'drain', second.url)).stderr).toContain('no other node has capacity');
     expect((await person.ask()).body.uid).toBe(body.uid);
   },
   STEP_MS,
 );
 
 test(
-  'a user is pinned to a node, and moved off it',
+  'users pin and users migrate move a user between nodes',
   async () => {
     expect((await operate('users', 'pin', person.mailbox, first.url)).code).toBe(0);
     expect((await person.ask()).body.api_endpoint).toContain(first.url);
@@ -106,7 +106,7 @@ test(
 );
 
 test(
-  'data that were left are deleted from their nodes, once they are old enough',
+  'purge deletes abandoned data after the retention period',
   async () => {
     expect((await operate('purge', '--dry-run')).stdout).toBe('data of 0 users would be deleted\n');
     const store = new DatabaseSync(`${box.dataFolder}/accounts.sqlite`, { timeout: 5000 });
@@ -115,14 +115,14 @@ test(
     expect(changes).toBe(2);
     await operate('nodes', 'update', second.url, '--down');
     giveSecrets(first, (await operate('secrets', 'rotate', first.url)).stdout);
-    // One of them is on a node that is down.
+    // One of the two data sets is on a node that is down.
     expect(await answer('purge')).toEqual({ deleted: 1, forgotten: 0, left: 1, failed: 0 });
     expect(first.deleted).toHaveLength(1);
     await operate('nodes', 'update', second.url, '--no-down');
     const secrets = second.secrets.splice(0);
     expect(await answer('purge')).toEqual({ deleted: 0, forgotten: 0, left: 0, failed: 1 });
     second.secrets.push(...secrets);
-    // A proxy that has lost its storage server, and then the server, which has nothing of that user.
+    // Simulate a proxy without its backend, then a storage server that has no data for the user.
     for (const status of [404, 200]) {
       secondSays = { status, body: '' };
       expect(await answer('purge')).toEqual({ deleted: 0, forgotten: 0, left: 0, failed: 1 });
@@ -130,7 +130,7 @@ test(
     secondSays = { status: 404, headers: { 'x-weave-timestamp': '1700000000.00' }, body: '' };
     expect((await operate('purge')).stdout).toMatch(/^data of 1 users deleted/);
     secondSays = undefined;
-    // Asked at each try, and for nobody else.
+    // Each attempt sent one DELETE, always for the same user.
     expect(second.deleted).toHaveLength(3);
     expect(new Set(second.deleted).size).toBe(1);
   },
@@ -138,7 +138,7 @@ test(
 );
 
 test(
-  'a box purges by itself, and tells what came of it',
+  'the box runs purge periodically and logs the result',
   async () => {
     const told: string[] = [];
     const log = pino({}, { write: (line: string) => void told.push(JSON.parse(line).msg) });
@@ -153,11 +153,13 @@ test(
 );
 
 test(
-  'a node that is drained keeps nobody',
+  'nodes drain unassigns all users',
   async () => {
     await operate('nodes', 'update', first.url, '--no-closed');
     expect((await operate('nodes', 'drain', second.url, '--dry-run')).stdout).toMatch(/^\d+ users are on/);
-    expect((await operate('nodes', 'drain', second.url, '--per-second', '100')).stdout).toMatch(/^1 users are off/);
+    expect((await operate('nodes', 'drain', second.url, '--per-second', '100')).stdout).toMatch(
+      /^1 users were unassigned from/,
+    );
     expect((await person.ask()).body.api_endpoint).toContain(first.url);
     expect((await operate('nodes', 'remove', second.url)).stderr).toContain('drain and purge it first');
   },
@@ -165,7 +167,7 @@ test(
 );
 
 test(
-  'a node with data of users is not removed, whatever it is thought to have',
+  'nodes remove rejects a node with user data even if its load counter is 0',
   async () => {
     const store = new DatabaseSync(`${box.dataFolder}/accounts.sqlite`, { timeout: 5000 });
     store.exec('update nodes set current_load = 0');
@@ -176,7 +178,7 @@ test(
 );
 
 test(
-  'a compromised node gets no token any more, and those already out are worth nothing once it has dropped its secret',
+  'nodes compromise stops new tokens, and existing ones fail once the node drops its old secret',
   async () => {
     await operate('nodes', 'update', second.url, '--no-closed');
     const { body: token } = await person.ask();
@@ -195,7 +197,7 @@ test(
 );
 
 test(
-  'a node that knows one secret at a time is given another: tokens are signed with it once the node was restarted',
+  'secrets rotate activates the new secret after a single-secret node is reconfigured',
   async () => {
     const rotated = await operate('secrets', 'rotate', second.url);
     expect([rotated.code, rotated.stdout]).toEqual([0, expect.stringContaining('restart it now')]);
@@ -204,7 +206,7 @@ test(
     expect((await operate('secrets', 'show', second.url)).stderr).not.toBe('');
     expect(giveSecrets(second, rotated.stdout)).toBe(2);
     second.secrets.shift();
-    const isTaken = () => box.logs().includes(`"node":"${second.url}","msg":"a storage node takes its new secret`);
+    const isTaken = () => box.logs().includes(`"node":"${second.url}","msg":"a storage node accepted its new secret`);
     for (const deadline = Date.now() + STEP_MS / 2; !isTaken() && Date.now() < deadline; ) await sleep(50);
     expect(isTaken()).toBe(true);
     expect((await operate('secrets', 'show', second.url)).stderr).toBe('');
@@ -213,11 +215,11 @@ test(
 );
 
 test(
-  'a secret can have a time of its own, and then sign at once after all',
+  'secrets rotate --in 0 activates an already scheduled secret immediately',
   async () => {
     const later = await answer('secrets', 'rotate', second.url, '--in', '2');
     expect(Date.parse(later.signsFrom) - Date.now()).toBeGreaterThan(3_600_000);
-    // Nodes tell secrets apart by their seconds, and the one before may be of this one.
+    // Nodes identify secrets by a timestamp in seconds, so wait for the next second.
     await sleep(1000);
     const now = await answer('secrets', 'rotate', second.url, '--in', '0');
     expect(Date.parse(now.signsFrom)).toBeLessThanOrEqual(Date.now());
@@ -238,11 +240,11 @@ test(
   STEP_MS,
 );
 
-test('without a box, and without a name for dbwriters, a command says what to do', async () => {
+test('commands explain what to do when there is no box and no --dbwriter', async () => {
   const lost = await piclIdp(['nodes', 'list', '--data', '/nowhere']);
   expect([lost.code, lost.stderr]).toEqual([
     1,
-    expect.stringContaining('no box has run on /nowhere: start one, or name dbwriters by --dbwriter'),
+    expect.stringContaining('no box has run on /nowhere: start one, or pass --dbwriter'),
   ]);
   expect((await piclIdp(['nodes', 'list', '--dbwriter', 'http://127.0.0.1:1'])).stderr).toContain('--operator-secret');
 });

@@ -1,4 +1,4 @@
-/** Operators' commands on storage nodes and their users, by `--dbwriter`: over a real dbwriter and store within this process. */
+/** Tests the node and user commands with `--dbwriter`, against an in-process dbwriter and store. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { secretsOf } from '../../app/assignments/node-secrets.ts';
@@ -17,7 +17,7 @@ import { type StorageNode, startStorageNode } from '../support/storage-node.ts';
 import { SILENT } from '../support/store-fixture.ts';
 
 const HOUR_MS = 3_600_000;
-/** As the dbwriter knows itself; it is reached at another port. */
+/** The dbwriter's configured URL. Connections go to another port through `contact`. */
 const URL = 'http://127.0.0.1:1';
 const PAIR = { current: { id: 'operator-1', key: 'ef'.repeat(32) } };
 
@@ -60,7 +60,7 @@ afterAll(async () => {
   for (const close of closing) await close();
 });
 
-/** Runs a command. @param heard is told each line as it comes */
+/** Runs a command and captures its output. @param heard called with each line */
 async function run(
   command: (output: Pick<Console, 'log' | 'error'>) => Promise<number>,
   heard = (_line: string) => {},
@@ -73,7 +73,7 @@ async function run(
   return { code: await command({ log: hear, error: hear }), said: lines.join('\n') };
 }
 
-/** As if a person looked on, or nobody. */
+/** Runs the action with `process.stderr.isTTY` overridden. */
 async function onTerminal<Result>(isTTY: boolean, action: () => Promise<Result>): Promise<Result> {
   const before = Object.getOwnPropertyDescriptor(process.stderr, 'isTTY');
   Object.defineProperty(process.stderr, 'isTTY', { value: isTTY, configurable: true });
@@ -86,7 +86,7 @@ async function onTerminal<Result>(isTTY: boolean, action: () => Promise<Result>)
 }
 
 test.each([true, false])(
-  'without a terminal a new secret signs in an hour, and scripts read when (json: %s)',
+  'without a terminal, rotate schedules the secret in one hour and prints the time (json: %s)',
   async (json) => {
     const { code, said } = await onTerminal(false, () =>
       run((output) => rotateSecret(node.url, { ...options, json }, output)),
@@ -99,19 +99,19 @@ test.each([true, false])(
   },
 );
 
-test('on a terminal it signs once the node takes it', async () => {
+test('on a terminal, rotate activates the secret once the node accepts it', async () => {
   const giveSecrets = (line: string) => {
     if (line.startsWith(`${node.url},`)) node.secrets.push(line.split(':').at(-1) ?? '');
   };
   const rotate = () => run((output) => rotateSecret(node.url, options, output), giveSecrets);
   const { code, said } = await onTerminal(true, rotate);
   expect([code, said]).toEqual([0, expect.stringContaining(`token servers sign with the new secret of ${node.url}`)]);
-  // It waits by itself, and says what to do where that leads nowhere.
-  expect(said).toContain('where this machine cannot reach the node, run this command again with --in 0 then');
+  // The command waits by itself, so it suggests a rerun only for an unreachable node.
+  expect(said).toContain('if this host cannot reach the node, run this command again with --in 0 after the restart');
   expect(said.match(/run this command again/gi)).toHaveLength(1);
 });
 
-test('who cannot be moved to another node is left there, and can be made to upload everything again', async () => {
+test('migrate changes nothing without another node, and pin forces a new upload', async () => {
   const email = `${'0a'.repeat(16)}@accounts.example`;
   const uid = async () =>
     JSON.parse((await run((output) => showUser(email, { ...options, json: true }, output))).said).uid;
@@ -120,14 +120,14 @@ test('who cannot be moved to another node is left there, and can be made to uplo
   const { code, said } = await run((output) => migrateUser(email, options, output));
   expect([code, said]).toEqual([1, expect.stringContaining(`users pin ${email} ${node.url}`)]);
   expect(await uid()).toBe(before);
-  // A new number is an empty place.
+  // A new uid means empty storage.
   await run((output) => pinUser({ email, node: node.url }, options, output));
   expect(await uid()).not.toBe(before);
 });
 
-test('a node that is removed is asked no more whether it takes a new secret; those that it knows are kept', async () => {
+test('removing a node drops its pending secret and keeps its active ones', async () => {
   const known = secretsOf((await readSigningSecret(reference)).nodeSecrets, node.url);
-  // Two secrets of one second sign one after the other: by then both do, and none of them is the one that waits.
+  // Secrets created in the same second activate one after the other. Use a time at which both are active.
   const now = Date.now() + 60_000;
   const waiting = { node: node.url, now, from: undefined, others: 'kept' } as const;
   const rotated = await changeNodeSecrets(reference, node.url, (secret) => withNewNodeSecret(secret, waiting));

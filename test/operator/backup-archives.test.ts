@@ -54,9 +54,9 @@ test.each<[string, readonly Buffer[], RegExp]>([
   ['a write-ahead log', [entry('accounts.sqlite-wal', '')], /has a file "accounts\.sqlite-wal"/],
   ['control codes in a name', [entry('\u001b[31m\u009b\u202e', '')], /has a file "\\u001b\[31m\\u009b\\u202e"$/],
   ['a huge manifest', [header('contents.json', 400 * MIB)], /has 419430400 bytes, allowed: 262144/],
-  ['a huge extension', [header('x', 400 * MIB, 'x')], /damaged, cut off, or no backup/],
-  ['a deeply nested manifest', [entry('contents.json', '['.repeat(200_000))], /list of files is damaged/],
-  ['a file that is not listed', [entry('contents.json', MANIFEST), entry('backups', '')], /not in its list/],
+  ['a huge extension', [header('x', 400 * MIB, 'x')], /damaged, truncated, or not a backup/],
+  ['a deeply nested manifest', [entry('contents.json', '['.repeat(200_000))], /manifest is damaged/],
+  ['a file that is not listed', [entry('contents.json', MANIFEST), entry('backups', '')], /not in its manifest/],
   ['a file twice', [entry('backups', ''), entry('backups', '')], /has backups twice/],
   ['a database of zeros', [header('records.sqlite', 100 * MIB)], /not a SQLite database/],
   ['a database larger than the disk', [header('records.sqlite', 2 ** 52)], /free, and this needs more than/],
@@ -92,6 +92,6 @@ test.each(['ustar', 'pax'])(
     execFileSync('tar', [`--format=${format}`, '-czf', file, '-C', unpacked, '.']);
     expect((await command('backup', '--verify', file)).stdout).toMatch(/can be restored/);
     await writeFile(file, (await readFile(file)).subarray(0, -4));
-    await expect(command('backup', '--verify', file)).rejects.toThrow(/damaged, cut off, or no backup/);
+    await expect(command('backup', '--verify', file)).rejects.toThrow(/damaged, truncated, or not a backup/);
   },
 );

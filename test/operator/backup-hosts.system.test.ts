@@ -43,7 +43,7 @@ function shell(script: string, before: readonly string[] = []) {
 describe('the file name -', () => {
   test('pipes a backup into a restore and into a verification, and leaves no file', async () => {
     const piped = shell(`${PICL} backup - --json | tee copy | ${PICL} restore - --data other`);
-    expect(piped).toMatchObject({ status: 0, stdout: expect.stringMatching(/Everybody signs in anew/) });
+    expect(piped).toMatchObject({ status: 0, stdout: expect.stringMatching(/All users must sign in again/) });
     expect(JSON.parse(piped.stderr)).toMatchObject({ file: '-', bytes: (await stat(at('copy'))).size, accounts: 1 });
     expect(bookmarkIn('other')).toBe('sealed');
     expect(shell(`${PICL} backup --verify - < copy`).stdout).toMatch(/^standard input can be restored/);
@@ -61,7 +61,7 @@ describe('the file name -', () => {
     expect(await readdir(at('tmp'))).toEqual([]);
     expect(shell(`cat part | ${PICL} restore -`)).toMatchObject({
       status: 1,
-      stderr: expect.stringMatching(/cut off/),
+      stderr: expect.stringMatching(/truncated/),
     });
   });
 

@@ -1,4 +1,4 @@
-/** What a backup or a restore leaves when it is killed: copies of all keys, which the next one removes. */
+/** Tests the cleanup of temporary folders, which contain keys, after a backup or restore is killed. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -23,7 +23,7 @@ afterEach(() => folder.remove());
 const backUp = (name: string) => command('backup', join(folder.path, name), '--data', box.folder);
 const workFolders = async () => (await readdir(folder.path)).filter((name) => name.startsWith('.'));
 
-test('the next backup removes what one left that was killed, whatever its file was to be', async () => {
+test('a backup removes the work folder of a killed backup', async () => {
   const parameters = ['operator/picl-idp.ts', 'backup', join(folder.path, 'monday.tar.gz'), '--data', box.folder];
   const killed = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', ...parameters]);
   const ended = once(killed, 'exit');
@@ -35,7 +35,7 @@ test('the next backup removes what one left that was killed, whatever its file w
   expect(await workFolders()).toEqual([]);
 });
 
-test('it leaves a backup that is being made, and folders of others', async () => {
+test('a backup keeps unrelated folders and those of running backups', async () => {
   const [stale, running, strange] = ['.monday.tar.gz.0123abcd', '.tuesday.tar.gz.0123abcd', '.others.0123abcd'];
   for (const name of [stale, running, strange]) await mkdir(join(folder.path, name));
   lockWork(join(folder.path, stale))();
@@ -50,7 +50,7 @@ test('it leaves a backup that is being made, and folders of others', async () =>
 test.each([
   ['restore', () => command('restore', join(folder.path, 'box.tar.gz'), '--data', box.folder)],
   ['start of the box', async () => (await openDataFolder(box.folder)).release()],
-])('the next %s removes what a restore had unpacked', async (_what, next) => {
+])('the next %s removes an uncommitted staging folder', async (_what, next) => {
   await backUp('box.tar.gz');
   await cp(join(box.folder, 'secrets'), join(box.folder, 'restore.4711/secrets'), { recursive: true });
   await next();

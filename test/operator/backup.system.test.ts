@@ -1,4 +1,7 @@
-/** A backup of a box that runs, and its restore, with two real Firefoxes: one is gone for good, and the other has synced since. */
+/**
+ * Backs up and restores a running box with two real Firefox clients. One is lost, and the other syncs again after the
+ * backup.
+ */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -22,7 +25,7 @@ const SENT_AFTERWARDS = { title: 'A lighthouse', url: 'https://lighthouse.exampl
 
 const ALL = [OF_THE_LOST, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
 
-(hasFirefox() ? describe : describe.skip)('a person whose box was restored', () => {
+(hasFirefox() ? describe : describe.skip)('after a restore, a user', () => {
   let box: TestBox;
   let living: TestFirefox;
   let next: TestFirefox;
@@ -52,7 +55,7 @@ const ALL = [OF_THE_LOST, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
     await rm(folder, { recursive: true, force: true });
   }, STEP_MS);
 
-  /** Starts the box anew, where it was, with data of the backup. */
+  /** Restores the backup and restarts the box on the same ports. */
   const restoreInto = async (dataFolder: string) => {
     await box.stop({ keepData: dataFolder === box.dataFolder });
     const { stdout } = await piclIdp(['restore', file, '--data', dataFolder]);
@@ -61,9 +64,9 @@ const ALL = [OF_THE_LOST, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
   };
 
   test(
-    'has the bookmarks of both Firefoxes, and what the living one sent and changed after the backup',
+    "has both clients' bookmarks, including changes made after the backup",
     async () => {
-      expect(await restoreInto(box.dataFolder)).toMatch(/Accounts, passwords and sessions are newer there/);
+      expect(await restoreInto(box.dataFolder)).toMatch(/newer accounts, passwords and sessions were kept/);
       await syncs(living);
       expect(await living.bookmarks()).toEqual(expect.arrayContaining(ALL));
       next = await startSyncingFirefox(box, ANA);
@@ -75,9 +78,9 @@ const ALL = [OF_THE_LOST, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
   );
 
   test(
-    'has them also where the disk of the box was lost, after a new sign-in',
+    'has all bookmarks after signing in again if the disk was lost',
     async () => {
-      expect(await restoreInto(join(folder, 'new-disk'))).toMatch(/Everybody signs in anew/);
+      expect(await restoreInto(join(folder, 'new-disk'))).toMatch(/All users must sign in again/);
       expect(await living.checkSession()).toBe(false);
       await signIn(living, ANA);
       await syncs(living);
@@ -90,7 +93,7 @@ const ALL = [OF_THE_LOST, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
   );
 });
 
-/** The options with which another box is where this one was. */
+/** Returns the options that start another box on the same ports. */
 function portsOf(box: TestBox): readonly string[] {
   const port = (url: string) => new URL(url).port;
   const storage = /^storage (\S+)$/m.exec(box.printed())?.[1] ?? '';

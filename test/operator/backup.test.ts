@@ -1,4 +1,6 @@
-/** `picl-idp backup` and `picl-idp restore`: the file, what comes back, and what must not. */
+/**
+ * Tests `picl-idp backup` and `restore`: the archive, the restored data, and the state that must not be rolled back.
+ */
 
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -44,8 +46,8 @@ const restore = (to = box.folder) => command('restore', file, '--data', to);
 const refused = (pattern: RegExp) => ({ code: 1, stderr: expect.stringMatching(pattern) });
 
 describe('a backup', () => {
-  test('is a file that tar reads and nobody else may, and nothing is left beside it', async () => {
-    // The program itself, as an operator runs it: the other tests have its commands in their own process.
+  test('writes a private tar archive and leaves no temporary files', async () => {
+    // Run the real CLI here. The other tests call the commands in process.
     const { stdout } = await piclIdp(['backup', file, '--data', box.folder, '--json']);
     const { size, mode } = await stat(file);
     expect(JSON.parse(stdout)).toMatchObject({ file, bytes: size, data: box.folder });
@@ -56,7 +58,7 @@ describe('a backup', () => {
     expect(names.split('\n')).toEqual(expect.arrayContaining(files));
   });
 
-  test('has the data of one moment, whatever is written meanwhile', async () => {
+  test('is a consistent snapshot despite concurrent writes', async () => {
     const copy = stoppedBoxAt(join(folder.path, 'copy'));
     await mkdir(copy.folder);
     const copied = copyData(box.folder, copy.folder, () => undefined);
@@ -69,7 +71,7 @@ describe('a backup', () => {
     expect(copy.rows('SELECT uid FROM users')).toEqual([{ uid: 101 }]);
   });
 
-  test('leaves out files that a restore would refuse, and says so', async () => {
+  test('skips and lists files that a restore would reject', async () => {
     const secrets = join(box.folder, 'secrets');
     for (const name of ['smtp-login.json', 'smtp-login.json~', '.DS_Store', 'smtp login.json', 'a.json.0f.new'])
       await writeFile(join(secrets, name), '{}');
@@ -85,19 +87,21 @@ describe('a backup', () => {
     expect(await readFile(join(other, 'secrets/smtp-login.json'), 'utf8')).toBe('{}');
   });
 
-  test('replaces no file, and needs the data of a box', async () => {
+  test('rejects an existing target file and a folder without data', async () => {
     await writeFile(file, 'precious');
-    await expect(backUp()).rejects.toMatchObject(refused(/^picl-idp: .*box\.tar\.gz exists: no file is replaced\n$/));
+    await expect(backUp()).rejects.toMatchObject(
+      refused(/^picl-idp: .*box\.tar\.gz exists and will not be overwritten\n$/),
+    );
     expect(await readFile(file, 'utf8')).toBe('precious');
     const elsewhere = command('backup', join(folder.path, 'b'), '--data', folder.path);
     await expect(elsewhere).rejects.toMatchObject(refused(/^picl-idp: no box has run on .*--data\n$/));
   });
 
-  test('of a box with its accounts in Cassandra is refused', async () => {
+  test('rejects a box that uses Cassandra', async () => {
     const ring = join(folder.path, 'with-ring');
     await mkdir(join(ring, 'ring'), { recursive: true });
     await expect(command('backup', file, '--data', ring)).rejects.toMatchObject(refused(/accounts in Cassandra/));
-    // This one had its accounts in SQLite before, and runs.
+    // A running box that has switched from SQLite to Cassandra.
     await mkdir(join(box.folder, 'ring'));
     const { release } = await openDataFolder(box.folder);
     await expect(backUp()).rejects.toMatchObject(refused(/accounts in Cassandra/));
@@ -106,8 +110,8 @@ describe('a backup', () => {
   });
 });
 
-describe('where the folder has newer accounts, a restore', () => {
-  test('gives back records, and neither a changed password, an ended session nor a deleted account', async () => {
+describe('a restore into a folder with newer accounts', () => {
+  test('restores records, but not old passwords, revoked sessions or deleted accounts', async () => {
     await backUp();
     const changed = await box.seal({ ...ANA, generation: BIRTH + 5, authSalt: 'cc'.repeat(32) });
     await box.withAccounts(async (store) => {
@@ -118,7 +122,7 @@ describe('where the folder has newer accounts, a restore', () => {
     });
     box.withRecords((records) => records.deleteCollections(101, 'bookmarks'));
 
-    expect((await restore()).stdout).toMatch(/Accounts, passwords and sessions are newer there/);
+    expect((await restore()).stdout).toMatch(/newer accounts, passwords and sessions were kept/);
     expect(box.withRecords((records) => records.record(ANAS, 'a')?.payload)).toBe('sealed');
     await box.withAccounts(async (store) => {
       expect(await store.accountByUid(ANA.uid, REQUESTER)).toMatchObject({
@@ -130,7 +134,7 @@ describe('where the folder has newer accounts, a restore', () => {
     expect(box.rows('SELECT deadAt FROM sessions')).toEqual([{ deadAt: BIRTH + 5 }, { deadAt: BIRTH + 6 }]);
   });
 
-  test('leaves the data of users who came since, and none of users whose data were purged', async () => {
+  test('keeps the data of newer users, and does not restore purged data', async () => {
     await backUp();
     box.addSyncUser(102, BEN.uid);
     const bens = { uid: 102, collection: 'bookmarks' };
@@ -144,17 +148,17 @@ describe('where the folder has newer accounts, a restore', () => {
   });
 });
 
-describe('where newer accounts are lost, a restore', () => {
-  test('gives back all accounts and secrets, and ends every session, token and code', async () => {
+describe('a restore into a folder without newer accounts', () => {
+  test('restores accounts and secrets, and revokes every session, token and code', async () => {
     await backUp();
     const other = stoppedBoxAt(join(folder.path, 'other'));
-    expect((await restore(other.folder)).stdout).toMatch(/Everybody signs in anew/);
+    expect((await restore(other.folder)).stdout).toMatch(/All users must sign in again/);
     expect(other.rows('SELECT * FROM accounts')).toEqual(box.rows('SELECT * FROM accounts'));
     expect(other.rows('SELECT uid FROM accounts ORDER BY uid')).toEqual([{ uid: ANA.uid }, { uid: BEN.uid }]);
     expect(other.rows('SELECT 1 FROM sessions WHERE deadAt IS NULL')).toEqual([]);
     expect(other.rows('SELECT 1 FROM oneTimeTokens WHERE deadAt IS NULL')).toEqual([]);
     expect(other.rows('SELECT 1 FROM devices')).toEqual([]);
-    // What was signed before is no longer valid: the box makes other keys.
+    // New signing keys invalidate everything that was signed before.
     (await openDataFolder(other.folder)).release();
     for (const name of ['secrets/key-set.json', 'secrets/token-key-set.json'])
       expect(await readFile(join(other.folder, name))).not.toEqual(await readFile(join(box.folder, name)));
@@ -164,25 +168,25 @@ describe('where newer accounts are lost, a restore', () => {
       expect((await stat(join(other.folder, name))).mode & 0o777).toBe(0o600);
   });
 
-  test('does the same where a box has made new ones since, and keeps those aside', async () => {
+  test('replaces a recreated accounts database and moves it aside', async () => {
     await backUp();
     await rm(join(box.folder, 'accounts.sqlite'));
     await box.withAccounts((store) => store.ping());
-    expect((await restore()).stdout).toMatch(/Everybody signs in anew/);
+    expect((await restore()).stdout).toMatch(/All users must sign in again/);
     expect(box.rows('SELECT uid FROM accounts')).toHaveLength(2);
     const aside = (await readdir(box.folder)).filter((name) => name.startsWith('before-restore-'));
     expect(stoppedBoxAt(join(box.folder, aside[0] ?? '')).rows('SELECT uid FROM accounts')).toEqual([]);
   });
 
-  test('does the same where an older copy of the folder was put there', async () => {
+  test('replaces the accounts in an older copy of the folder', async () => {
     await cp(box.folder, join(folder.path, 'older'), { recursive: true });
     await backUp();
     const { stdout } = await restore(join(folder.path, 'older'));
-    expect(stdout).toMatch(/Everybody signs in anew/);
+    expect(stdout).toMatch(/All users must sign in again/);
     expect(stdout).toMatch(/accounts were replaced, because this backup is not listed in .*backups\./);
   });
 
-  test('leaves a storage node the secret that it was given since', async () => {
+  test('keeps a node secret that was rotated after the backup', async () => {
     await backUp();
     const secrets = join(box.folder, 'secrets/token-signing.json');
     const { metricsKey } = JSON.parse(await readFile(secrets, 'utf8'));
@@ -196,7 +200,7 @@ describe('where newer accounts are lost, a restore', () => {
   });
 });
 
-(process.getuid?.() === 0 ? test : test.skip)('what root restores belongs to the user of the box', async () => {
+(process.getuid?.() === 0 ? test : test.skip)('files restored by root belong to the service user', async () => {
   await backUp();
   const owner = 65_534;
   const home = join(folder.path, 'home');
@@ -222,45 +226,45 @@ describe('a restore changes nothing', () => {
     expect(box.withRecords((records) => syncIdIn(records.record(META, 'global')?.payload))).toBe(GLOBAL.syncID);
   };
 
-  test('while a box runs', async () => {
+  test('while a box is running', async () => {
     await backUp();
     const { release } = await openDataFolder(box.folder);
-    await unchanged(/^picl-idp: a box runs on .*: stop it first/);
+    await unchanged(/^picl-idp: a box is running on .*: stop it first/);
     release();
   });
 
-  test('when the file is cut off, changed or something else', async () => {
+  test('if the file is truncated, modified or not a backup', async () => {
     await backUp();
     const good = await readFile(file);
     await writeFile(file, good.subarray(0, good.length / 2));
-    await unchanged(/cannot be restored: it is damaged, cut off, or no backup/);
+    await unchanged(/cannot be restored: it is damaged, truncated, or not a backup/);
     const tar = gunzipSync(good);
     tar[tar.indexOf('sealed keys')] = 0;
     await writeFile(file, gzipSync(tar));
     await unchanged(/cannot be restored: records\.sqlite in it is damaged/);
     await writeFile(file, 'no backup');
-    await unchanged(/cannot be restored: it is damaged, cut off, or no backup/);
+    await unchanged(/cannot be restored: it is damaged, truncated, or not a backup/);
     await rm(file);
     await run('tar', ['-czf', file, '-C', box.folder, 'secrets']);
-    await unchanged(/cannot be restored: it is no backup of picl-idp/);
+    await unchanged(/cannot be restored: it is not a picl-idp backup/);
   });
 
-  test('when a newer release made the file', async () => {
+  test('if a newer release created the file', async () => {
     await backUp();
     const unpacked = join(folder.path, 'unpacked');
     await mkdir(unpacked);
     await run('tar', ['-xzf', file, '-C', unpacked]);
     await writeFile(join(unpacked, 'contents.json'), '{"format":2}');
     await run('tar', ['-czf', file, '-C', unpacked, '.']);
-    await unchanged(/cannot be restored: a newer release made it/);
+    await unchanged(/cannot be restored: a newer release created it/);
   });
 });
 
-test('a restore that a power failure interrupted is completed by the next start of the box', async () => {
+test('the next start of the box completes an interrupted restore', async () => {
   await backUp();
   const other = join(folder.path, 'other');
   await restore(other);
-  // As the machine leaves it after the first of two files.
+  // Simulate a crash after the first of two files was installed.
   const ready = join(box.folder, 'restore.ready');
   await mkdir(ready);
   await rename(join(other, 'records.sqlite'), join(ready, 'records.sqlite'));

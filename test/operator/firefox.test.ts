@@ -1,4 +1,4 @@
-/** The command that opens a person's Firefox on a server of ours, with a program in its place that says what it was given. */
+/** Tests `picl-idp firefox` with a fake browser that records its arguments and profile. */
 
 import { X509Certificate } from 'node:crypto';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { openCertificate } from '../../app/box/certificate.ts';
 import { findFirefox } from '../../app/operator/firefox/installed.ts';
 import { piclIdp } from './support/picl-idp.ts';
 
-/** Keeps what was in the profile where it was, and ends as told. */
+/** The fake browser: copies the profile's files to SEEN_FILE and exits with EXIT_CODE. */
 const STAND_IN = `#!/bin/sh
 for last; do :; done
 echo "opens $last" >"$SEEN_FILE"
@@ -50,7 +50,7 @@ const profiles = () => readdirSync(folder).filter((name) => name.startsWith('pic
 
 const SERVES_ALL = () => ({ auth_server_base_url: url, sync_tokenserver_base_url: url });
 
-test('the browser opens where one signs in, knows the server, and leaves no profile behind', async () => {
+test('opens the sign-in page with the server configured, and removes the temporary profile', async () => {
   document = SERVES_ALL();
   expect((await open(['--url', `${url}/`])).code).toBe(0);
   const seen = readFileSync(join(folder, 'seen'), 'utf8').split('\n');
@@ -60,7 +60,7 @@ test('the browser opens where one signs in, knows the server, and leaves no prof
   expect(profiles()).toEqual([]);
 });
 
-test('a box with a certificate of its own is found by its folder, and the browser takes it from both of its servers', async () => {
+test('finds an HTTPS box through its data folder and adds certificate exceptions for both servers', async () => {
   const { certificateFile, keyFile } = await openCertificate(join(folder, 'https'), Date.now());
   const certificate = { cert: readFileSync(certificateFile), key: readFileSync(keyFile) };
   const box = createTlsServer(certificate, (_request, response) => response.end(JSON.stringify(answer)));
@@ -80,30 +80,30 @@ test('a box with a certificate of its own is found by its folder, and the browse
   expect(seen).not.toContain('allowHttp');
 });
 
-test('a profile with a name is made, and kept', async () => {
+test('--profile creates and keeps the profile', async () => {
   document = SERVES_ALL();
   const profile = join(folder, 'mine/profile');
   expect((await open(['--url', url, '--profile', profile])).code).toBe(0);
   expect(readdirSync(profile)).toEqual(['user.js']);
 });
 
-test('a browser that fails is quoted, and its profile goes all the same', async () => {
+test('reports the stderr of a failed browser and still removes the profile', async () => {
   document = SERVES_ALL();
   const { code, stderr } = await open(['--url', url], { EXIT_CODE: '3' });
   expect(code).toBe(1);
-  expect(stderr).toContain('firefox ended with 3: its last words');
+  expect(stderr).toContain('firefox exited with code 3: its last words');
   expect(profiles()).toEqual([]);
 });
 
 test.each([
-  ['is no accounts service', {}, 'no accounts service is at'],
-  ['has no token server', { auth_server_base_url: 'http://a' }, 'names no token server'],
+  ['is not an accounts service', {}, 'no accounts service found at'],
+  ['has no token server', { auth_server_base_url: 'http://a' }, 'has no token server'],
   [
-    'says so to telephones',
+    'advertises the placeholder token server',
     { auth_server_base_url: 'http://a', sync_tokenserver_base_url: 'http://a/no-token-server' },
-    'names no token server',
+    'has no token server',
   ],
-])('a server that %s is told about, and no browser opens', async (_what, answer, message) => {
+])('reports a server that %s, and opens no browser', async (_what, answer, message) => {
   document = answer;
   rmSync(join(folder, 'seen'), { force: true });
   const { code, stderr } = await open(['--url', url]);
@@ -111,13 +111,13 @@ test.each([
   expect(stderr).toContain(message);
 });
 
-test('without a box, or without a Firefox, it says what to do', async () => {
+test('explains what to do if the box or Firefox is missing', async () => {
   document = SERVES_ALL();
-  expect((await open(['--data', folder])).stderr).toContain('start one by npm start');
-  expect((await open(['--url', url], { PATH: '/nowhere' })).stderr).toMatch(/there is no Firefox: (install|get) /);
+  expect((await open(['--data', folder])).stderr).toContain('start one with npm start');
+  expect((await open(['--url', url], { PATH: '/nowhere' })).stderr).toMatch(/Firefox was not found: (install|get) /);
 });
 
-test('Firefox is found on the PATH first, and else where a Mac keeps programs', () => {
+test('searches the PATH first, then the macOS application folders', () => {
   const onlyAt = (path: string) => (asked: string) => asked === path;
   const machine = { platform: 'darwin', environment: { PATH: '/bin:/opt/bin', HOME: '/Users/me' } } as const;
   const found = (path: string) => findFirefox({ ...machine, isProgram: onlyAt(path) });

@@ -1,4 +1,4 @@
-/** `picl-idp keys`, as an operator runs it. Takes some seconds: each step is a process of its own. */
+/** Tests `picl-idp keys` through the real CLI. Takes a few seconds, because each step is a subprocess. */
 
 import { execFile } from 'node:child_process';
 import { chmod, readdir, readFile, stat, writeFile } from 'node:fs/promises';
@@ -31,14 +31,14 @@ const keys = (step: string, ...parameters: readonly string[]) =>
 const keysJson = async (step: string) => JSON.parse((await keys(step, '--json')).stdout);
 const readSet = async () => keySetSchema.parse(JSON.parse(await readFile(file, 'utf8')));
 
-/** Lets time pass for the set. */
+/** Backdates every key in the set. */
 async function age(byMs: number): Promise<void> {
   const set = await readSet();
   const older = set.keys.map((key) => ({ ...key, since: key.since - byMs }));
   await writeFile(file, JSON.stringify({ keys: older }));
 }
 
-test('a key is made, prepared, promoted after a day and retired after two, and no step shows a private part', async () => {
+test('creates, prepares, promotes and retires keys on schedule, without printing private keys', async () => {
   expect(await keysJson('create')).toEqual([{ kid: KID, state: 'current', since: expect.any(String) }]);
   expect((await stat(file)).mode & 0o777).toBe(0o600);
   const prepared = await keysJson('prepare');
@@ -56,14 +56,14 @@ test('a key is made, prepared, promoted after a day and retired after two, and n
   expect(await readdir(temporary.folder)).toEqual(['keys.json']);
 }, 60_000);
 
-test('a set that is there is never made anew', async () => {
+test('create never overwrites an existing key set', async () => {
   await keys('create');
   const before = await readFile(file, 'utf8');
   await expect(keys('create')).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('EEXIST') });
   expect(await readFile(file, 'utf8')).toBe(before);
 });
 
-test('a file that is no key set, or that others can read, is refused without being shown, and stays as it is', async () => {
+test('rejects an invalid or world-readable file without printing or changing it', async () => {
   const refusal = async (text: string, mode: number) => {
     await writeFile(file, text);
     await chmod(file, mode);
@@ -79,12 +79,12 @@ test('a file that is no key set, or that others can read, is refused without bei
     `picl-idp: secret file:${file} is not JSON: expected a value at line 1, column 1\n`,
   );
   expect(await refusal('{"keys":["5ecret"]}', 0o600)).toBe(
-    `picl-idp: secret file:${file} has not the shape it must have: keys.0 (missing, or not of type object)\n`,
+    `picl-idp: secret file:${file} does not match its schema: keys.0 (missing, or not of type object)\n`,
   );
   expect(await refusal('{}', 0o644)).toContain(`picl-idp: secret file ${file} has mode 644, allowed: 600 or 400`);
 });
 
-test('the help tells the steps', async () => {
+test('the help lists the subcommands', async () => {
   const { stdout } = await run(process.execPath, ['operator/picl-idp.ts', 'keys', '--help']);
   for (const step of ['create', 'show', 'prepare', 'promote', 'retire'])
     expect(stdout).toContain(`  ${step} [options]`);

@@ -1,4 +1,4 @@
-/** `picl-idp migrate`, as an operator runs it. */
+/** Tests `picl-idp migrate` through the real CLI. */
 
 import { execFile } from 'node:child_process';
 import { readdir, writeFile } from 'node:fs/promises';
@@ -34,7 +34,7 @@ const STEPS = [
   '0008-expired-sign-ups',
 ];
 
-test('a dry run tells what would run and makes no file; a run runs it; a second one has nothing to do', async () => {
+test('--dry-run lists pending migrations without creating the file, and a real run applies them once', async () => {
   const { file, folder } = temporary;
   expect((await migrate('--dry-run')).stdout).toBe(`${file}: would run ${STEPS.join(', ')}\n`);
   expect(await readdir(folder)).toEqual([]);
@@ -50,7 +50,7 @@ test('a dry run tells what would run and makes no file; a run runs it; a second 
   await store.close();
 });
 
-test('a store that is being written to is refused in one line', async () => {
+test('rejects a locked database with a one-line error', async () => {
   const store = openEmbedded(temporary.file);
   await store.ping();
   const stderr = expect.stringMatching(/^picl-idp: .*accounts\.sqlite is being written by another process: .*\n$/);
@@ -58,14 +58,14 @@ test('a store that is being written to is refused in one line', async () => {
   await store.close();
 });
 
-test('a file that is no store is refused in one line, and stays as it is', async () => {
+test('rejects a file that is not a database with a one-line error', async () => {
   await writeFile(temporary.file, 'x'.repeat(4096));
   const stderr = expect.stringMatching(/^picl-idp: .*not a database.*\n$/);
   await expect(migrate()).rejects.toMatchObject({ code: 1, stderr });
   await expect(migrate('--dry-run')).rejects.toMatchObject({ code: 1, stderr });
 });
 
-test('a store of another kind, or none, is refused with the choices', async () => {
+test('rejects an unsupported --store and lists the choices', async () => {
   const script = 'operator/picl-idp.ts';
   const refused = run(process.execPath, [script, 'migrate', '--store', 'mysql', '--file', join(temporary.folder, 'x')]);
   await expect(refused).rejects.toMatchObject({ stderr: expect.stringContaining('Allowed choices are sqlite') });

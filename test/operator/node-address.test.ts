@@ -1,4 +1,4 @@
-/** Addresses of storage nodes on the command line: taken, or refused for what is wrong with them, before anything is written. */
+/** Tests the parsing of node URLs, user addresses and endpoints on the command line. */
 
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ test.each([
   ['HTTPS://Node1.Example.org:443//', 'https://node1.example.org'],
   ['http://127.0.0.1:8000', 'http://127.0.0.1:8000'],
   ['https://example.org/sync/', 'https://example.org/sync'],
-])('%s is taken as %s, as dbwriters take it', (text, address) => {
+])('normalizes %s to %s, which dbwriters accept', (text, address) => {
   expect(newNodeAddress(text)).toBe(address);
   const input = { service: 'sync-1.5', node: address, capacity: 1 };
   expect(nodeCommands.addNode.input.safeParse(input).success).toBe(true);
@@ -28,19 +28,22 @@ test.each([
   ['https://me@node1.example.org', 'It must have no user'],
   ['https://node1.example.org/?a=1', 'It must have no user, no query'],
   [`https://${'a'.repeat(60)}.org`, 'It has 72 characters, and must have 64 at most.'],
-])('%s is refused', (text, message) => expect(() => newNodeAddress(text)).toThrow(message));
+])('rejects %s', (text, message) => expect(() => newNodeAddress(text)).toThrow(message));
 
 test.each([
   ['https://node1.example.org/', 'https://node1.example.org'],
   [' HTTPS://Node1.example.org:443 ', 'https://node1.example.org'],
   ['node1.example.org', 'node1.example.org'],
-])('of the nodes that are known, %j is %s', (typed, address) => expect(knownNodeAddress(typed)).toBe(address));
+])('normalizes the existing node %j to %s', (typed, address) => expect(knownNodeAddress(typed)).toBe(address));
 
-test.each(['ana', '@example.org', 'ana@', 'a b@example.org', `${'a'.repeat(255)}@b`])('%j is no user', (typed) => {
-  expect(() => userAddress(typed)).toThrow('It must be an e-mail address');
-});
+test.each(['ana', '@example.org', 'ana@', 'a b@example.org', `${'a'.repeat(255)}@b`])(
+  'rejects the user address %j',
+  (typed) => {
+    expect(() => userAddress(typed)).toThrow('It must be an email address');
+  },
+);
 
-test('dbwriters and rings are reached at any name that a machine can have', () => {
+test('HOST:PORT accepts host names and bracketed IPv6 addresses, and rejects malformed hosts', () => {
   expect(readEndpoint('db_writer.1:9443')).toEqual({ host: 'db_writer.1', port: 9443 });
   expect(readEndpoint('[::1]:9042')).toEqual({ host: '::1', port: 9042 });
   for (const typed of ['a b:9443', '192.168.1.256:9042', '::1:9042'])
@@ -61,7 +64,7 @@ test.each([
     ['nodes', 'add', 'https://node1.example.org', '--capacity', '10', '--service', 'sync'],
     'Allowed choices are sync-1.5',
   ],
-])('%j is refused before the folder of the box is looked at', async (parameters, message) => {
+])('rejects %j before accessing the data folder', async (parameters, message) => {
   const data = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
   const { code, stderr } = await piclIdp([...parameters, '--data', data]);
   expect({ code, left: readdirSync(data) }).toEqual({ code: 1, left: [] });

@@ -1,4 +1,4 @@
-/** The records of Firefox Sync after a restore: devices must not take them for the ones that they know. */
+/** Tests that restored Sync records make every device perform a full sync. */
 
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -20,9 +20,9 @@ afterEach(() => folder.remove());
 const backUp = () => command('backup', join(folder.path, 'box.tar.gz'), '--data', box.folder);
 const restore = (to = box.folder) => command('restore', join(folder.path, 'box.tar.gz'), '--data', to);
 
-test('restored records have another id of the whole storage, and times that no device knows', async () => {
+test('a restore replaces the global sync id and advances the collection timestamps', async () => {
   await backUp();
-  // A clock that was an hour ahead.
+  // Write with a clock that is an hour ahead.
   const known = box.withRecords(
     (records) => records.write(ANAS, [record('c', 'later')]),
     Math.floor(Date.now() / 10) + 360_000,
@@ -37,15 +37,15 @@ test('restored records have another id of the whole storage, and times that no d
     const global = records.record(META, 'global');
     expect(JSON.parse(global?.payload ?? '')).toEqual({ ...GLOBAL, syncID: expect.stringMatching(/^[\w-]{12}$/) });
     expect(syncIdIn(global?.payload)).not.toBe(GLOBAL.syncID);
-    // Telephones want the same time of this record and of its collection, and keep nothing otherwise.
+    // Mobile clients discard their state unless these records have the same timestamp as their collections.
     expect([global?.modified, records.record(KEYS, 'keys')?.modified]).toEqual([time, time]);
-    // Devices compare this one with the age of what they have.
+    // Ordinary records keep their timestamps, which devices use to resolve conflicts.
     expect(records.record(ANAS, 'a')?.modified).toBe(unchanged);
     expect(records.record(ANAS, 'c')).toBeUndefined();
   });
 });
 
-test('they name the new id also where ids of single kinds of data refer to it', async () => {
+test('a restore updates the global sync id in meta/syncids', async () => {
   const engines = { history: { version: 1, syncID: 'hhhhhhhhhhhh' } };
   const syncIds = { version: 1, globalSyncID: GLOBAL.syncID, engines };
   box.withRecords((records) => records.write(META, [record('syncids', JSON.stringify(syncIds))]));
@@ -57,10 +57,10 @@ test('they name the new id also where ids of single kinds of data refer to it', 
   });
 });
 
-test('whoever deleted everything after the backup gets nothing back, except in a new folder', async () => {
+test('data that a user deleted after the backup is restored only into a new folder', async () => {
   await backUp();
   const deletedAt = box.withRecords((records) => records.deleteCollections(101), Math.floor(Date.now() / 10) + 100);
-  expect((await restore()).stdout).toMatch(/deleted all their Sync data since, and get none back: 1\./);
+  expect((await restore()).stdout).toMatch(/not restored because they deleted it after the backup: 1\./);
   box.withRecords((records) => {
     expect(records.collections(101)).toEqual([]);
     expect(records.userModified(101)).toBe(deletedAt);
@@ -70,15 +70,15 @@ test('whoever deleted everything after the backup gets nothing back, except in a
   expect(other.withRecords((records) => records.record(ANAS, 'a')?.payload)).toBe('sealed');
 });
 
-test('whoever had nothing on the server only because it was lost gets everything back', async () => {
+test('a lost records database is not mistaken for a deletion by the user', async () => {
   await backUp();
   await rm(join(box.folder, 'records.sqlite'));
   box.withRecords((records) => records.collections(101));
-  expect((await restore()).stdout).not.toMatch(/get none back/);
+  expect((await restore()).stdout).not.toMatch(/was not restored/);
   expect(box.withRecords((records) => records.record(ANAS, 'a')?.payload)).toBe('sealed');
 });
 
-test('whoever deleted everything before the backup, and synced again, has what the backup has', async () => {
+test('data that was uploaded after a deletion but before the backup is restored', async () => {
   box.withRecords((records) => records.deleteCollections(101));
   box.withRecords((records) => {
     records.write(META, [record('global', JSON.stringify(GLOBAL))]);

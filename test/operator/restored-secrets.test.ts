@@ -1,4 +1,4 @@
-/** The secrets of a box after a restore: what was lost comes back, and what was replaced does not. */
+/** Tests that a restore recovers lost secrets and does not revive rotated ones. */
 
 import { chmod, cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -29,15 +29,15 @@ const secret = (name: string) => readFile(join(box.folder, name), 'utf8');
 const lose = (name: string) => rm(join(box.folder, name));
 const startOnce = async () => (await openDataFolder(box.folder)).release();
 
-describe('a box that has lost the keys of its accounts', () => {
+describe('a box that has lost its keyring', () => {
   const replaceKeyring = () => writeFile(join(box.folder, KEYRING), JSON.stringify(createKeyring()));
   const uids = () => box.rows('SELECT uid FROM accounts ORDER BY uid').map(({ uid }) => uid);
   beforeEach(() => box.addAccount(accountOf(1)).then(backUp));
 
   test.each([
-    ['and has none', () => lose(KEYRING)],
-    ['and has others', replaceKeyring],
-  ])('%s gets them back, and keeps its newer accounts', async (_when, meanwhile) => {
+    ['with no keyring file', () => lose(KEYRING)],
+    ['with a different keyring', replaceKeyring],
+  ])('%s recovers the keyring and keeps its newer accounts', async (_when, meanwhile) => {
     const before = await secret(KEYRING);
     await box.addAccount(accountOf(2));
     await meanwhile();
@@ -46,7 +46,7 @@ describe('a box that has lost the keys of its accounts', () => {
     expect(uids()).toEqual([accountOf(1).uid, accountOf(2).uid]);
   });
 
-  test('gets the accounts of the backup where no keyring opens all of its own', async () => {
+  test("gets the backup's accounts if no keyring decrypts all current accounts", async () => {
     const before = await secret(KEYRING);
     await replaceKeyring();
     await box.addAccount(accountOf(2));
@@ -56,8 +56,8 @@ describe('a box that has lost the keys of its accounts', () => {
   });
 });
 
-describe('accounts that stay', () => {
-  test('keep a keyring that has got another key since, whoever may read it', async () => {
+describe("a restore that keeps the folder's accounts", () => {
+  test('keeps a keyring with a newer key, regardless of its file mode', async () => {
     await backUp();
     const { keys, ...others } = JSON.parse(await secret(KEYRING));
     const renewed = JSON.stringify({ ...others, currentKeyId: '2', keys: { ...keys, 2: 'd'.repeat(64) } });
@@ -67,7 +67,7 @@ describe('accounts that stay', () => {
     expect(await secret(KEYRING)).toBe(renewed);
   });
 
-  test('get back secrets that were lost, damaged or made anew, beside those that the folder has', async () => {
+  test('restores lost, corrupt or regenerated secrets, and keeps the others', async () => {
     await writeFile(join(box.folder, 'secrets/smtp-login.json'), '{"username":"old"}');
     const [signing, operator] = [await secret(SIGNING), await secret('secrets/operator-dbwriter.json')];
     await backUp();
@@ -85,7 +85,7 @@ describe('accounts that stay', () => {
     expect(await secret('secrets/added since.txt')).toBe('by the operator');
   });
 
-  test('get no old key to sign with: the restore makes another', async () => {
+  test('generates a new signing key instead of restoring the old one', async () => {
     const before = await secret('secrets/key-set.json');
     await backUp();
     await lose('secrets/key-set.json');
@@ -95,7 +95,7 @@ describe('accounts that stay', () => {
   });
 });
 
-describe('secrets of storage nodes that come back', () => {
+describe('restored storage node secrets', () => {
   const OWN = 'https://sync.example.org';
   const OTHER = 'https://node.example.org';
   const secretsAt = async (path: string) => JSON.parse(await readFile(join(path, SIGNING), 'utf8')).nodeSecrets.nodes;
@@ -106,14 +106,14 @@ describe('secrets of storage nodes that come back', () => {
     return secretsAt(path);
   };
 
-  test('are replaced once where the box has the node itself, and named where others have', async () => {
+  test('are rotated once for the built-in service, and listed for external nodes', async () => {
     await start(box.folder, OTHER, false);
     const before = await start(box.folder);
     await backUp();
     const other = join(folder.path, 'other');
     const { stdout } = await command('restore', join(folder.path, 'box.tar.gz'), '--data', other);
     expect(stdout).toMatch(
-      /secrets of the backup.*\n(.*\n)? {2}npx picl-idp secrets rotate https:\/\/node\.example\.org\n/,
+      /secrets come from the backup.*\n(.*\n)? {2}npx picl-idp secrets rotate https:\/\/node\.example\.org\n/,
     );
     expect(await secretsAt(other)).toEqual(before);
     const after = await start(other);
@@ -123,7 +123,7 @@ describe('secrets of storage nodes that come back', () => {
     expect(await start(other)).toEqual(after);
   });
 
-  test('are replaced at each address that the box has had for its own node', async () => {
+  test('are rotated for every past address of the built-in service', async () => {
     const earlier = 'https://earlier.example.org';
     await start(box.folder, earlier);
     const before = await start(box.folder);
@@ -134,7 +134,7 @@ describe('secrets of storage nodes that come back', () => {
     for (const node of [earlier, OWN]) expect(after[node][0].secret).not.toBe(before[node][0].secret);
   });
 
-  test('are replaced also where an older copy of the folder has the same', async () => {
+  test('are rotated even if an older copy of the folder has the same secrets', async () => {
     const before = await start(box.folder);
     const older = join(folder.path, 'older');
     await cp(box.folder, older, { recursive: true });
@@ -143,7 +143,7 @@ describe('secrets of storage nodes that come back', () => {
     expect((await start(older))[OWN]).not.toEqual(before[OWN]);
   });
 
-  test('need no replacement where the folder has the newer ones', async () => {
+  test('are not rotated if the folder has newer secrets', async () => {
     await backUp();
     const renewed = await start(box.folder);
     await lose('accounts.sqlite');

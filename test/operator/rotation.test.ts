@@ -1,4 +1,4 @@
-/** From one secret of a storage node to the next, with real requests to a node that knows one at a time. */
+/** Tests storage node secret rotation with real requests to a node that accepts one secret at a time. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -40,16 +40,16 @@ const secrets = async () => {
   return { known: secretsOf(nodeSecrets, node.url), signing };
 };
 
-test('tokens are signed with the old secret until the node takes the new one, and from then on with that', async () => {
+test('the old secret stays active until the node accepts the new one', async () => {
   const { known } = await secrets();
   const [old = '', renewed = ''] = known;
   node.secrets.push(old);
-  expect(await takeUp()).toEqual({ text: 'it does not take the new secret yet (401)', isRefusal: true });
+  expect(await takeUp()).toEqual({ text: 'it does not accept the new secret yet (401)', isRefusal: true });
   expect((await secrets()).signing).toBe(old);
   node.secrets.splice(0, 1, renewed);
   expect(await takeUp()).toBeUndefined();
   expect(await secrets()).toEqual({ known, signing: renewed });
-  // Nothing waits any more, and nobody is asked.
+  // With no pending secret, no request is sent.
   expect(await takeUp()).toBeUndefined();
   expect(node.received).toEqual([
     { method: 'GET', path: '/1.5/0/info/collections', status: 401 },
@@ -58,9 +58,9 @@ test('tokens are signed with the old secret until the node takes the new one, an
 });
 
 test.each([
-  [{ status: 200, body: '' }, 'what answers there is no storage server'],
-  [{ status: 503, body: '' }, 'it answers 503'],
-])('a node that answers %j has not taken it', async (answer, obstacle) => {
+  [{ status: 200, body: '' }, 'the response did not come from a storage server'],
+  [{ status: 503, body: '' }, 'it responded with 503'],
+])('the response %j does not activate the secret', async (answer, obstacle) => {
   const { known } = await secrets();
   node.secrets.push(...known);
   says = answer;
@@ -68,12 +68,12 @@ test.each([
   expect((await secrets()).signing).toBe(known[0]);
 });
 
-test('a node that is restarted right now has not taken it', async () => {
+test('a connection failure does not activate the secret', async () => {
   await node.stop();
-  expect(await takeUp()).toEqual({ text: expect.stringMatching(/^it does not answer: ./), isRefusal: false });
+  expect(await takeUp()).toEqual({ text: expect.stringMatching(/^it does not respond: ./), isRefusal: false });
 });
 
-test('another time for a known secret is a change that is written', async () => {
+test("a change of only a secret's activation time is stored", async () => {
   const before = await secrets();
   const now = Date.now();
   const atOnce = { node: node.url, now, from: now, others: 'kept' } as const;
@@ -81,7 +81,7 @@ test('another time for a known secret is a change that is written', async () => 
   expect(await secrets()).toEqual({ known: before.known, signing: before.known[1] });
 });
 
-/** Runs the box's own look after rotations until it has logged so many lines. @returns what is in the way in each line */
+/** Runs the box's rotation watcher until it has logged `lines` lines. @returns each line's reason or message */
 async function follow(lines: number, unaskedMsMax: number, heard = (_told: readonly unknown[]) => {}) {
   const told: unknown[] = [];
   const hear = (line: string) => {
@@ -93,27 +93,27 @@ async function follow(lines: number, unaskedMsMax: number, heard = (_told: reado
   return told;
 }
 
-test('a box logs what keeps a node from its new secret, once for each obstacle, and waits for a node that refuses it', async () => {
+test('the box logs each probe failure once, and keeps waiting for a node that rejected the secret', async () => {
   const { known } = await secrets();
   const [old = '', renewed = ''] = known;
   node.secrets.push(old);
   says = { status: 503, body: '' };
   const told = await follow(3, 0, ({ length }) => {
-    // Longer than it would wait for a node that cannot be asked.
+    // Wait longer than the timeout for unreachable nodes.
     if (length === 1) setTimeout(() => node.secrets.splice(0, 1, renewed), 100);
     if (length === 2) says = undefined;
   });
   expect(told).toEqual([
-    'it does not take the new secret yet (401)',
-    'it answers 503',
-    expect.stringContaining('takes its new secret'),
+    'it does not accept the new secret yet (401)',
+    'it responded with 503',
+    expect.stringContaining('accepted its new secret'),
   ]);
 });
 
-test('the new secret of a node that a box cannot ask signs after a while: its users may reach the node', async () => {
+test('the box activates the secret of an unreachable node after a timeout', async () => {
   const { known } = await secrets();
   await node.stop();
   const told = await follow(2, 100);
-  expect(told).toEqual([expect.stringMatching(/^it does not answer/), expect.stringContaining('could not be asked')]);
+  expect(told).toEqual([expect.stringMatching(/^it does not respond/), expect.stringContaining('is unreachable')]);
   expect((await secrets()).signing).toBe(known[1]);
 });

@@ -1,4 +1,4 @@
-/** A costly question is asked once in a while, and waits after a crash grow. */
+/** Tests cached calls, timeouts and restart backoff. */
 
 import { expect, test } from '@jest/globals';
 import { once, withTimeout } from '../../app/platform/bounded-calls.ts';
@@ -15,7 +15,7 @@ function question() {
   return { ask, asked, clock };
 }
 
-test('callers within the time share one answer, and one after it asks anew', async () => {
+test('callers share one result until the interval has passed', async () => {
   const { ask, asked, clock } = question();
   const both = [ask(), ask()];
   asked[0]?.resolve(1);
@@ -29,7 +29,7 @@ test('callers within the time share one answer, and one after it asks anew', asy
   expect(asked).toHaveLength(2);
 });
 
-test('a failure is shared as an answer is, and no longer', async () => {
+test('an error is cached for the same interval as a result', async () => {
   const { ask, asked, clock } = question();
   const failed = ask();
   asked[0]?.reject(new Error('no store'));
@@ -41,7 +41,7 @@ test('a failure is shared as an answer is, and no longer', async () => {
   expect(await next).toBe(1);
 });
 
-test('a question that never settles fails in time, and is not asked again before', async () => {
+test('a hung call times out and is not repeated before then', async () => {
   const { ask, asked, clock } = question();
   const unanswered = ask();
   clock.now = 5000;
@@ -51,12 +51,12 @@ test('a question that never settles fails in time, and is not asked again before
   expect(asked).toHaveLength(2);
 });
 
-test('what settles in time is passed on as it is', async () => {
+test('withTimeout passes through a timely result or error', async () => {
   expect(await withTimeout(Promise.resolve('answer'), 1000)).toBe('answer');
   await expect(withTimeout(Promise.reject(new RangeError('theirs')), 1000)).rejects.toThrow(RangeError);
 });
 
-test('waits before a restart double from 100 ms to 10 s, and begin anew after a process that lived', () => {
+test('the restart delay doubles from 100 ms to 10 s, and resets after a healthy run', () => {
   const wait = createRestartBackoff();
   expect([0, 10, 0, 1999, 0, 0, 0, 0, 0].map(wait)).toEqual([100, 200, 400, 800, 1600, 3200, 6400, 10_000, 10_000]);
   expect([2000, 0].map(wait)).toEqual([100, 200]);

@@ -1,4 +1,4 @@
-/** Settings: every fault at once, by variable, with what it got and what is allowed; no secret is repeated. */
+/** Tests configuration parsing and its error messages. */
 
 import { describe, expect, test } from '@jest/globals';
 import { readDbwriterConfig } from '../../app/dbwriter/config.ts';
@@ -40,14 +40,14 @@ function faultsOf(read: () => unknown): readonly string[] {
 const dbwriterFaults = (changes: Record<string, string | undefined>) =>
   faultsOf(() => readDbwriterConfig({ ...DBWRITER, ...changes }));
 
-describe("a role's settings", () => {
-  test('are read under their names, typed and frozen, whatever else the environment holds', () => {
+describe("reading a role's configuration", () => {
+  test('returns typed, frozen settings and ignores unrelated variables', () => {
     const config = readDbwriterConfig({ ...DBWRITER, PATH: '/bin', WEBHEAD_PORT: 'x' });
     expect(config).toMatchObject({ DBWRITER_PORT: 0, DBWRITER_LIMITS: false, DBWRITER_WRITES_MAX: 256 });
     expect(Object.isFrozen(config)).toBe(true);
   });
 
-  test('are told wrong all at once, with what was got and what is allowed', () => {
+  test('reports every error with the received and allowed values', () => {
     const faults = dbwriterFaults({
       DBWRITER_PORT: '70000',
       DBWRITER_LIMITS: 'yes',
@@ -56,36 +56,36 @@ describe("a role's settings", () => {
     });
     expect(faults).toEqual([
       'DBWRITER_PORT: got "70000", allowed: a whole number from 0 to 65535',
-      'DBWRITER_URL: got "ftp://x", allowed: an http or https URL without query and without a slash at its end',
+      'DBWRITER_URL: got "ftp://x", allowed: an http or https URL without a query or trailing slash',
       'DBWRITER_LIMITS: got "yes", allowed: true or false',
       'DBWRITER_SQLITE_FILE: is needed by the store sqlite',
     ]);
   });
 
-  test('that are misspelt are told with the nearest name', () =>
+  test('suggests the nearest name for a misspelled setting', () =>
     expect(dbwriterFaults({ DBWRITER_PROT: '1' })).toEqual([
       'DBWRITER_PROT: is no setting, did you mean DBWRITER_PORT?',
     ]));
 
-  test('that are misspelt do not hide what else is wrong', () =>
+  test('reports other errors along with a misspelled setting', () =>
     expect(dbwriterFaults({ DBWRITER_PROT: '1', DBWRITER_SMTP_HOST: undefined, DBWRITER_PORT: '-1' })).toEqual([
       'DBWRITER_PORT: got "-1", allowed: a whole number from 0 to 65535',
-      'DBWRITER_SMTP_HOST: is needed by the transport smtp',
+      'DBWRITER_SMTP_HOST: is required by the smtp transport',
       'DBWRITER_PROT: is no setting, did you mean DBWRITER_PORT?',
     ]));
 
   test.each(['http://:hunter2@x', 'http://x/', 'http://x?y', 'http://x#y', 'x', 'file:///x'])(
-    'are no URL in %s',
+    'rejects the URL %s',
     (url) => expect(dbwriterFaults({ DBWRITER_URL: url })).toHaveLength(1),
   );
 
-  test('that are secret are not repeated', () => {
+  test('omits secret values from errors', () => {
     const faults = dbwriterFaults({ DBWRITER_WEBHEAD_SECRET: 'hunter2' }).join();
     expect(faults).toContain('DBWRITER_WEBHEAD_SECRET: got a value that is not shown');
     expect(faults).not.toContain('hunter2');
   });
 
-  test('let nothing change the schema of a ring but an operator', () =>
+  test('rejects migrations at startup with Cassandra', () =>
     expect(
       dbwriterFaults({
         DBWRITER_STORE: 'cassandra',
@@ -96,34 +96,34 @@ describe("a role's settings", () => {
         DBWRITER_CASSANDRA_ROLE_SECRET: 'secretsmanager:picl-idp/prod/ring-role/dbwriter',
       }),
     ).toEqual([
-      'DBWRITER_MIGRATE_AT_START: got "true", allowed: false with the store cassandra, whose schema an operator changes',
+      'DBWRITER_MIGRATE_AT_START: got "true", allowed: false with the cassandra store, where an operator runs migrations',
     ]));
 
-  test('that name a queue of bounces without SES are refused: nothing would read it', () =>
+  test('rejects a bounce queue without SES', () =>
     expect(dbwriterFaults({ DBWRITER_BOUNCE_QUEUE_URL: 'https://sqs.us-east-1.amazonaws.com/1/bounces' })).toEqual([
-      'DBWRITER_BOUNCE_QUEUE_URL: got "https://sqs.us-east-1.amazonaws.com/1/bounces", allowed: none without the transport ses',
+      'DBWRITER_BOUNCE_QUEUE_URL: got "https://sqs.us-east-1.amazonaws.com/1/bounces", allowed: unset unless the transport is ses',
     ]));
 
-  test('that go together are told together', () => {
+  test('reports missing dependent settings', () => {
     expect(dbwriterFaults({ DBWRITER_SMTP_HOST: undefined })).toEqual([
-      'DBWRITER_SMTP_HOST: is needed by the transport smtp',
+      'DBWRITER_SMTP_HOST: is required by the smtp transport',
     ]);
     expect(dbwriterFaults({ DBWRITER_MAIL_TRANSPORT: 'ses' })).toEqual([
-      'DBWRITER_SES_REGION: is needed by the transport ses',
+      'DBWRITER_SES_REGION: is required by the ses transport',
     ]);
     expect(dbwriterFaults({ DBWRITER_TLS_CERTIFICATE_FILE: '/x' }).join()).toContain(
-      'goes with DBWRITER_TLS_PRIVATE_KEY_FILE',
+      'must be set together with DBWRITER_TLS_PRIVATE_KEY_FILE',
     );
   });
 
-  test('are those of production unless somebody says otherwise', () =>
+  test('defaults to production', () =>
     expect(dbwriterFaults({ DBWRITER_ENVIRONMENT: undefined })).toEqual([
       'DBWRITER_PUBLIC_URL: got "http://127.0.0.1:9000", allowed: an https URL in production',
       'DBWRITER_LIMITS: got "false", allowed: true in production',
     ]));
 });
 
-test('a role without any setting names those that have no default: where things are, secrets and sizes', () => {
+test('an empty environment reports every required setting', () => {
   const missing = (faults: readonly string[]) =>
     faults.map((fault) => fault.match(/^[A-Z]+_(\w+): is missing, allowed: ./)?.[1]);
   expect(missing(faultsOf(() => readKeysignerConfig({})))).toEqual([

@@ -1,4 +1,4 @@
-/** Figures: one line a minute that says what was counted and how long things took. */
+/** Tests the metrics registry, its log line and the request metrics. */
 
 import { afterEach, expect, test } from '@jest/globals';
 import { createFigures, logFigures } from '../../app/platform/figures.ts';
@@ -10,7 +10,7 @@ import { until } from '../support/until.ts';
 let end: (() => void) | undefined;
 afterEach(() => end?.());
 
-test('counts, durations and gauges are told once; what did not happen is not told', () => {
+test('take returns counters, durations and gauges, then resets and omits unused ones', () => {
   const figures = createFigures();
   expect(figures.take()).toEqual({});
   let waiting = 3;
@@ -33,7 +33,7 @@ test('counts, durations and gauges are told once; what did not happen is not tol
   expect(figures.take()).toEqual({ waiting: 1 });
 });
 
-test('a duration below a millisecond, and one without end, count too', () => {
+test('durations are clamped between 1 ms and 10 minutes', () => {
   const figures = createFigures();
   figures.measure('fast', 0);
   figures.measure('endless', Number.POSITIVE_INFINITY);
@@ -41,7 +41,7 @@ test('a duration below a millisecond, and one without end, count too', () => {
   expect([fast, Math.round(endless / 10_000)]).toEqual([1, 60]);
 });
 
-test('a minute without figures has no line, and the last ones are told at the end', async () => {
+test('logs nothing for an idle interval, and flushes when stopped', async () => {
   const lines: { figures: unknown }[] = [];
   const log = createLogger({ service: 'webhead', write: (line) => void lines.push(JSON.parse(line)) });
   const figures = createFigures();
@@ -53,7 +53,7 @@ test('a minute without figures has no line, and the last ones are told at the en
   expect(lines.map((line) => line.figures)).toEqual([{ first: 1 }, { last: 1 }]);
 });
 
-test('requests are counted by route and class of status, whatever path a client invents', async () => {
+test('requests are counted by route and status class, and unknown paths only in the totals', async () => {
   const figures = createFigures();
   const app = createHttpServer({ bodyBytesMax: 100, drainMs: 0 });
   measureRequests(app, figures);

@@ -1,4 +1,4 @@
-/** The guarded agent reaches the public internet alone, however an address is written or a name resolved. */
+/** Tests that the guarded agent blocks private addresses, however they are written or resolved. */
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -58,7 +58,7 @@ describe('the agent', () => {
     return error;
   };
 
-  // Every refused URL leads to this server, so a broken guard reaches nothing else.
+  // Every blocked URL points to this server, so a broken guard reaches nothing else.
   const own = createServer();
   let connections = 0;
   own.on('connection', (socket) => {
@@ -69,15 +69,15 @@ describe('the agent', () => {
   beforeAll(() => new Promise<void>((resolve) => own.listen(0, '127.0.0.1', resolve)));
   afterAll(() => void own.close());
 
-  test.each(['127.0.0.1', '[::ffff:7f00:1]', '0x7f000001', '2130706433'])('does not call %s', async (host) => {
+  test.each(['127.0.0.1', '[::ffff:7f00:1]', '0x7f000001', '2130706433'])('blocks %s', async (host) => {
     expect(await refusalOf(`https://${host}:${port()}/`)).toBeInstanceOf(AddressRefused);
     expect(connections).toBe(0);
   });
 
-  test('does not speak plain http', async () =>
-    expect(await refusalOf(`http://127.0.0.1:${port()}/`)).toMatchObject({ message: 'only https is called' }));
+  test('blocks plain HTTP', async () =>
+    expect(await refusalOf(`http://127.0.0.1:${port()}/`)).toMatchObject({ message: 'only https is allowed' }));
 
-  test('does not follow a name to where it may not go, not even when one of its addresses is public', async () => {
+  test('blocks a host name if any of its addresses is private', async () => {
     const error = await refusalOf(`https://push.example:${port()}/`, (_name, _options, callback) =>
       callback(null, [
         { address: '127.0.0.1', family: 4 },
@@ -88,7 +88,7 @@ describe('the agent', () => {
     expect(connections).toBe(0);
   });
 
-  test('in development calls this machine, takes no large answer, and follows no redirect', async () => {
+  test('with allowPrivate, connects to loopback but still limits response size and ignores redirects', async () => {
     const server = createServer((incoming, answer) => {
       if (incoming.url === '/away') answer.writeHead(302, { location: '/' }).end();
       else answer.end('x'.repeat(5000));

@@ -1,4 +1,4 @@
-/** Hawk, held to an independent implementation both ways, and its header read strictly. */
+/** Tests Hawk signing and verification against @hapi/hawk, and strict header parsing. */
 
 import { createHmac } from 'node:crypto';
 import { createRequire } from 'node:module';
@@ -19,7 +19,7 @@ const KEY = Buffer.alloc(32, 5);
 const CREDENTIALS = { id: 'dh37fgj492je', key: KEY, algorithm: 'sha256' };
 const word = fc.stringMatching(/^[\w !#$%&'()*+,./:;<=>?@[\]^`{|}~-]{1,20}$/);
 
-test('what the other client signs we verify, and nothing beside it', () =>
+test('verifies requests signed by @hapi/hawk, and rejects altered ones', () =>
   fc.assert(
     fc.property(
       word,
@@ -51,7 +51,7 @@ test('what the other client signs we verify, and nothing beside it', () =>
     ),
   ));
 
-test.each(['[::1]', '::1'])('an IPv6 address that is signed as %s is the one of the public URL', (host) => {
+test.each(['[::1]', '::1'])('accepts an IPv6 host that was signed as %s', (host) => {
   const request = { method: 'GET', resource: '/', port: 9000 };
   const signed = { id: 'a', ts: '1800000000', nonce: 'abc' };
   const header = { ...signed, mac: hawkMac(KEY, { ...signed, ...request, host }) };
@@ -59,7 +59,7 @@ test.each(['[::1]', '::1'])('an IPv6 address that is signed as %s is the one of 
   expect(verifyHawkMac(KEY, header, { ...request, host: '[::2]' })).toBe(false);
 });
 
-test('what we sign the other server verifies, payload included', async () => {
+test('@hapi/hawk verifies our signature and payload hash', async () => {
   const payload = '{"a":"é"}';
   const ts = Math.floor(Date.now() / 1000);
   const hash = hawkPayloadHash('application/JSON; charset=utf-8', payload);
@@ -82,7 +82,7 @@ test('what we sign the other server verifies, payload included', async () => {
   await expect(hapiHawk.server.authenticate(request, async () => CREDENTIALS, { payload: '{}' })).rejects.toThrow();
 });
 
-test('our HMAC is that of the platform', () =>
+test("the MAC matches node:crypto's HMAC", () =>
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 64 }), fc.string(), (key, nonce) => {
       const artifacts = { ts: 1, nonce, method: 'GET', resource: '/', host: 'a', port: 1 };
@@ -92,7 +92,7 @@ test('our HMAC is that of the platform', () =>
     }),
   ));
 
-describe('a header', () => {
+describe('parseHawkHeader', () => {
   test.each([
     '',
     'Hawk',
@@ -105,13 +105,13 @@ describe('a header', () => {
     'Hawk id="", ts="1", nonce="b", mac="c"',
     'Hawk id="é", ts="1", nonce="b", mac="c"',
     `Hawk id="${'a'.repeat(5000)}", ts="1", nonce="b", mac="c"`,
-  ])('like %j is malformed', (header) => expect(parseHawkHeader(header)).toBeUndefined());
+  ])('rejects %j', (header) => expect(parseHawkHeader(header)).toBeUndefined());
 
-  test('is read whatever is in it, without ever throwing', () =>
+  test('never throws on arbitrary input', () =>
     fc.assert(fc.property(fc.string(), (text) => void parseHawkHeader(`Hawk ${text}`))));
 });
 
-test('texts are compared by length and content', () => {
+test('equalTexts compares length and content', () => {
   expect(equalTexts('abc', 'abc')).toBe(true);
   expect(equalTexts('abc', 'abd')).toBe(false);
   expect(equalTexts('abc', 'abcd')).toBe(false);

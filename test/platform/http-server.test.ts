@@ -1,4 +1,4 @@
-/** The HTTP server below every service: what it refuses before a route sees it, its probes, and its stop. */
+/** Tests the shared HTTP server's request limits, health checks and graceful shutdown. */
 
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -29,7 +29,7 @@ afterEach(async () => {
   }
 });
 
-/** A server with one route that takes its time, and a way to speak to it in bytes. */
+/** Starts a server with a route that blocks until released, and returns a helper for sending raw bytes. */
 async function startServer(
   options: Partial<HttpServerOptions> = {},
   heartbeat: () => Promise<void> = async () => undefined,
@@ -65,25 +65,21 @@ async function startServer(
   return { app, speak, arrived: arrived.promise, answerSlow: route.resolve };
 }
 
-describe('what is no request', () => {
+describe('a malformed request', () => {
   test.each([
-    ['is answered 400', 'HELO mail.example.org\r\n\r\n', 'HTTP/1.1 400 Bad Request'],
+    ['that is not HTTP gets 400', 'HELO mail.example.org\r\n\r\n', 'HTTP/1.1 400 Bad Request'],
+    ['with an oversized header gets 431', `GET / HTTP/1.1\r\nx: ${'x'.repeat(17_000)}\r\n\r\n`, 'HTTP/1.1 431'],
     [
-      'with a header that is too large is answered 431',
-      `GET / HTTP/1.1\r\nx: ${'x'.repeat(17_000)}\r\n\r\n`,
-      'HTTP/1.1 431',
-    ],
-    [
-      'with two lengths is answered 400',
+      'with two Content-Length headers gets 400',
       'POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 1\r\ncontent-length: 2\r\n\r\n',
       'HTTP/1.1 400',
     ],
     [
-      'with a length and chunks is answered 400',
+      'with both Content-Length and chunked encoding gets 400',
       'POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 5\r\ntransfer-encoding: chunked\r\n\r\n0\r\n\r\n',
       'HTTP/1.1 400',
     ],
-  ])('%s, and its connection closed', async (_what, bytes, status) => {
+  ])('%s, and its connection is closed', async (_what, bytes, status) => {
     const { speak } = await startServer();
     const heard = await speak(bytes).closed;
     expect(heard).toContain(status);
@@ -91,7 +87,7 @@ describe('what is no request', () => {
     expect(heard).toMatch(/\r\n\r\n\{"error":"Bad Request"\}$/);
   });
 
-  test("is answered with the service's own words, counted in bytes", async () => {
+  test("gets the service's custom response, with Content-Length in bytes", async () => {
     const malformedAnswer = { headers: () => ({ timestamp: '1' }), body: '{"message":"é"}' };
     const { speak } = await startServer({ malformedAnswer });
     const heard = await speak('?\r\n\r\n').closed;
@@ -99,20 +95,20 @@ describe('what is no request', () => {
   });
 });
 
-test('a body over the limit is refused', async () => {
+test('an oversized body gets 413', async () => {
   const { app } = await startServer();
   const payload = { text: 'x'.repeat(100) };
   expect((await app.inject({ method: 'POST', url: '/', payload })).statusCode).toBe(413);
 });
 
-test('a request must arrive within half a minute, unless a service gives slow senders more time', () => {
+test('the request timeout defaults to 30 s and can be overridden', () => {
   const secondsOf = (options: { requestMsMax?: number }) =>
     createHttpServer({ bodyBytesMax: 1, drainMs: 0, ...options }).server.requestTimeout / 1000;
   expect([secondsOf({}), secondsOf({ requestMsMax: 120_000 })]).toEqual([30, 120]);
 });
 
-describe('the probes', () => {
-  test('tell the release, and that the server is there, also below the path of the public URL', async () => {
+describe('the health check routes', () => {
+  test('report liveness and the version, also under the path prefix', async () => {
     const { app } = await startServer();
     for (const prefix of ['', '/prefix']) {
       expect((await app.inject(`${prefix}/__lbheartbeat__`)).json()).toEqual({});
@@ -122,7 +118,7 @@ describe('the probes', () => {
     }
   });
 
-  test('leave `/` to a service that has a page of its own there', async () => {
+  test('do not register `/` if the service has a page there', async () => {
     const app = createHttpServer({ bodyBytesMax: 50, drainMs: 0 });
     registerProbes(app, { version: RELEASE, heartbeat: async () => undefined, hasRoot: true });
     app.get('/', async () => 'a page');
@@ -130,7 +126,7 @@ describe('the probes', () => {
     expect((await app.inject('/__version__')).json()).toEqual(RELEASE);
   });
 
-  test('ask what the service needs once, however many want to know', async () => {
+  test('run one dependency check for concurrent requests', async () => {
     let asked = 0;
     const { app } = await startServer({}, async () => {
       asked += 1;
@@ -140,7 +136,7 @@ describe('the probes', () => {
     expect(asked).toBe(1);
   });
 
-  test('fail with what the service needs', async () => {
+  test('fail the heartbeat but not the load balancer check when a dependency fails', async () => {
     const { app } = await startServer({}, async () => {
       throw new Error('no store');
     });
@@ -148,17 +144,17 @@ describe('the probes', () => {
     expect((await app.inject('/__lbheartbeat__')).statusCode).toBe(200);
   });
 
-  test('tell of a failure what strangers may know, and nothing else', async () => {
+  test("expose only an error's publicReason", async () => {
     const { app } = await startServer({}, async () => {
-      throw Object.assign(new Error('10.20.64.10 is down'), { publicReason: 'no ring node answers' });
+      throw Object.assign(new Error('10.20.64.10 is down'), { publicReason: 'no Cassandra node responds' });
     });
     const { statusCode, body } = await app.inject('/__heartbeat__');
-    expect({ statusCode, body }).toEqual({ statusCode: 503, body: '{"reason":"no ring node answers"}' });
+    expect({ statusCode, body }).toEqual({ statusCode: 503, body: '{"reason":"no Cassandra node responds"}' });
   });
 });
 
-describe('a server that is told to stop', () => {
-  test('tells balancers, finishes what it began, and then closes the connection', async () => {
+describe('graceful shutdown', () => {
+  test('fails the load balancer check, finishes in-flight requests, then closes their connections', async () => {
     const { app, speak, arrived, answerSlow } = await startServer({ drainMs: 5000 });
     const slow = speak('GET /slow HTTP/1.1\r\nhost: x\r\n\r\n');
     await arrived;
@@ -172,8 +168,8 @@ describe('a server that is told to stop', () => {
   });
 
   test.each([
-    ['that never brought a request', ''],
-    ['with half a head', 'GET / HTTP/1.1\r\nhost: x\r\n'],
+    ['without a request', ''],
+    ['with incomplete headers', 'GET / HTTP/1.1\r\nhost: x\r\n'],
   ])('closes a connection %s after a second', async (_what, bytes) => {
     const { app, speak } = await startServer();
     const accepted = once(app.server, 'connection');
@@ -190,7 +186,7 @@ describe('a server that is told to stop', () => {
     expect(await silent.closed).toBe('');
   });
 
-  test('cuts after six seconds a client that holds back its body, and one whose answer does not come', async () => {
+  test('aborts a stalled upload and a hung request after six seconds', async () => {
     const { app, speak, arrived } = await startServer();
     const requests: IncomingMessage[] = [];
     app.server.on('request', (request) => requests.push(request));
@@ -209,7 +205,7 @@ describe('a server that is told to stop', () => {
     expect(await Promise.all([holding.closed, unanswered.closed])).toEqual(['', '']);
   });
 
-  test('does the same over TLS: what is in flight is finished, what is silent is closed', async () => {
+  test('finishes in-flight requests and closes unused connections over TLS', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'picl-idp-tls-'));
     const tls = await openCertificate(folder, Date.now());
     const { app, speak, arrived, answerSlow } = await startServer({ tls });

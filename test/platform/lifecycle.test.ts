@@ -1,4 +1,4 @@
-/** How a service's process ends, and with which exit code. */
+/** Tests a service's shutdown behavior and exit codes. */
 
 import { expect, test } from '@jest/globals';
 import { runProgram } from './children/run-program.ts';
@@ -11,7 +11,7 @@ test.each(['SIGTERM', 'SIGINT'] as const)('%s stops a service, which exits with 
   expect(service.log.map(({ msg }) => msg)).toEqual(['started', 'stopping']);
 });
 
-test('a second signal ends a service that cannot stop, with 1', async () => {
+test('a second signal forces a stuck service to exit with 1', async () => {
   const service = runProgram('service.ts', 'stuck');
   await service.said('started');
   service.signal('SIGTERM');
@@ -20,15 +20,15 @@ test('a second signal ends a service that cannot stop, with 1', async () => {
   expect((await service.ended()).code).toBe(1);
 });
 
-test('a stop that fails is told, and exits with 1', async () => {
+test('a failed shutdown is logged and exits with 1', async () => {
   const service = runProgram('service.ts', 'clumsy');
   await service.said('started');
   service.signal('SIGTERM');
   expect((await service.ended()).code).toBe(1);
-  expect(service.log.at(-1)).toMatchObject({ msg: 'stop failed', err: { message: 'no way out' } });
+  expect(service.log.at(-1)).toMatchObject({ msg: 'stop failed', err: { message: 'cannot stop' } });
 });
 
-test('wrong settings are told on standard error, one line each, and exit with 78', async () => {
+test('invalid configuration prints one line per error to stderr and exits with 78', async () => {
   const service = runProgram('service.ts', 'misconfigured');
   expect(await service.ended()).toEqual({
     code: 78,
@@ -38,9 +38,9 @@ test('wrong settings are told on standard error, one line each, and exit with 78
 });
 
 test.each([
-  ['a start that fails', 'unable', 'no room'],
-  ['an error that nothing catches', 'thrower', 'thrown later'],
-  ['a promise that nothing handles', 'rejecter', 'thrown later'],
+  ['a startup failure', 'unable', 'no room'],
+  ['an uncaught exception', 'thrower', 'thrown later'],
+  ['an unhandled rejection', 'rejecter', 'thrown later'],
 ])('%s is logged once, and exits with 1', async (_what, how, message) => {
   const service = runProgram('service.ts', how);
   expect(await service.ended()).toEqual({ code: 1, complaints: '' });

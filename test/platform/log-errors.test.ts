@@ -1,4 +1,4 @@
-/** Errors in log lines: enough to find the cause, and nothing that was said in confidence. */
+/** Tests error serialization and redaction for the log. */
 
 import { expect, test } from '@jest/globals';
 import { describeError, describeReason, withoutSecrets } from '../../app/platform/log-errors.ts';
@@ -6,24 +6,24 @@ import { leakedSecrets } from '../support/leaked-secrets.ts';
 
 const TOKEN = 'ab'.repeat(32);
 
-test('an error is told with its causes, and with the nearest code', () => {
+test('includes the causes and the nearest error code', () => {
   const refused = Object.assign(new TypeError('connect ECONNREFUSED 10.0.0.1:9042'), { code: 'ECONNREFUSED' });
-  const error = new Error('the store is away', { cause: new Error('no ring node answers', { cause: refused }) });
+  const error = new Error('the store is down', { cause: new Error('no Cassandra node responds', { cause: refused }) });
   expect(describeError(error)).toEqual({
     type: 'Error',
-    message: 'the store is away: no ring node answers: connect ECONNREFUSED 10.0.0.1:9042',
+    message: 'the store is down: no Cassandra node responds: connect ECONNREFUSED 10.0.0.1:9042',
     code: 'ECONNREFUSED',
     cause: ['Error', 'TypeError'],
-    stack: expect.stringMatching(/^Error: the store is away\n(?:.*\n)*caused by: TypeError: connect ECONNREFUSED/),
+    stack: expect.stringMatching(/^Error: the store is down\n(?:.*\n)*caused by: TypeError: connect ECONNREFUSED/),
   });
 });
 
-test('of attempts that failed together the first is told, since their sum has no message', () => {
+test('uses the first error of an AggregateError', () => {
   const error = new AggregateError([new Error('connect ECONNREFUSED ::1:25'), new Error('another')]);
   expect(describeError(error)).toMatchObject({ message: 'connect ECONNREFUSED ::1:25', cause: ['Error'] });
 });
 
-test('properties of an error stay out of the log: drivers keep requests there', () => {
+test('omits other error properties, in which drivers store requests', () => {
   const error = Object.assign(new Error('refused'), {
     headers: { authorization: TOKEN },
     errno: -111,
@@ -32,17 +32,18 @@ test('properties of an error stay out of the log: drivers keep requests there', 
   expect(Object.keys(describeError(error))).toEqual(['type', 'message', 'stack']);
 });
 
-test.each([undefined, null, 'a text', 7, { message: 'no error' }])('%p has the shape of an error too', (thrown) =>
-  expect(describeError(thrown)).toEqual({ type: typeof thrown, message: String(thrown) }),
+test.each([undefined, null, 'a text', 7, { message: 'no error' }])(
+  'serializes the thrown value %p like an error',
+  (thrown) => expect(describeError(thrown)).toEqual({ type: typeof thrown, message: String(thrown) }),
 );
 
-test('an error that causes itself, and one of endless length, have an end', () => {
+test('bounds the output for a circular cause and a huge message', () => {
   const error = new Error('x'.repeat(1_000_000));
   error.cause = error;
   expect(JSON.stringify(describeError(error)).length).toBeLessThan(10_100);
 });
 
-test('a reason of any length is cut at the end of a word', () => {
+test('truncates a long reason at a word boundary', () => {
   expect(describeReason(`${'word '.repeat(399)}jane@example.org`)).toBe(`${'word '.repeat(399)}…`);
   expect(describeReason('x'.repeat(1_000_000))).toBe('…');
 });
@@ -74,7 +75,7 @@ test.each([
   ['550 <"jane \\"j\\" doe"@example.org>', '550 <…@…>'],
   ['550 <sales/jane@example.org>', '550 <…@…>'],
   ['GET /v1/account/jane@example.org', 'GET /v1/account/…@…'],
-])('%p becomes %p', (text, masked) => {
+])('redacts %p to %p', (text, masked) => {
   expect(withoutSecrets(text)).toBe(masked);
   expect(leakedSecrets(masked, [])).toEqual([]);
 });
@@ -90,4 +91,4 @@ test.each([
   'at run (file:///opt/picl-idp/node_modules/@aws-sdk/client.js:10:15)',
   'at run (node_modules/@aws-sdk/client.js:10:15)',
   'internal-picl-idp-loadtest-dbwriter-1234567890.us-east-1.elb.amazonaws.com',
-])('%p stays as it is', (text) => expect(withoutSecrets(text)).toBe(text));
+])('does not redact %p', (text) => expect(withoutSecrets(text)).toBe(text));

@@ -1,4 +1,4 @@
-/** Log files of a process: they only grow, are followed by others, and a full disk costs lines and nothing else. */
+/** Tests log file naming, rotation and behavior on a full disk. */
 
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
@@ -24,10 +24,10 @@ afterEach(() => {
 const names = () => readdirSync(folder).toSorted();
 const texts = () => names().map((name) => readFileSync(join(folder, name), 'utf8'));
 const neverLost = () => {
-  throw new Error('no line was lost');
+  throw new Error('unexpected dropped lines');
 };
 
-test('a file is named for the time of its first line and for its process, and members of its group may read it', () => {
+test('names a file after its first write and the pid, and makes it group-readable', () => {
   const write = createSegmentWriter({ folder, tellLost: neverLost, now: () => START });
   expect(names()).toEqual([]);
   write('one\n');
@@ -37,7 +37,7 @@ test('a file is named for the time of its first line and for its process, and me
   expect(statSync(join(folder, names()[0] ?? '')).mode & 0o777).toBe(0o640);
 });
 
-test('a file that is long enough, or a day old, is left as it is and followed by the next one', () => {
+test('starts a new file at the size limit or after a day', () => {
   let at = START;
   const write = createSegmentWriter({ folder, tellLost: neverLost, now: () => at, bytesMax: 8 });
   for (const line of ['one\n', 'two\n', 'three\n']) {
@@ -49,7 +49,7 @@ test('a file that is long enough, or a day old, is left as it is and followed by
   expect(texts()).toEqual(['one\ntwo\n', 'three\n', 'four\n']);
 });
 
-test('a file that was deleted while it was written is followed by another one soon', () => {
+test('starts a new file within 10 s if the current one is deleted', () => {
   let at = START;
   const write = createSegmentWriter({ folder, tellLost: neverLost, now: () => at });
   write('one\n');
@@ -59,7 +59,7 @@ test('a file that was deleted while it was written is followed by another one so
   expect(texts()).toEqual(['two\n']);
 });
 
-test('lines that cannot be written are lost without a word to the service, and counted once others can', () => {
+test('drops unwritable lines without throwing, and logs their count after recovery', () => {
   process.env['LOGS_DIRECTORY'] = folder;
   const log = createLogger({ service: 'webhead' });
   renameSync(folder, `${folder}-away`);
@@ -75,7 +75,7 @@ test('lines that cannot be written are lost without a word to the service, and c
   ]);
 });
 
-/** Writes lines into the folder while no file may grow beyond 1,000 bytes, which is what a full disk is to a process, and after that. */
+/** A script that simulates a temporarily full disk with a 1,000-byte file size limit. */
 const CUT_WRITER = `
   import { spawnSync } from 'node:child_process';
   const { createSegmentWriter } = await import(process.argv[1]);
@@ -89,7 +89,7 @@ const CUT_WRITER = `
   write('e\\n');
 `;
 
-test('a line that a full disk cuts is one that was lost, and the next one begins on a line of its own', () => {
+test('counts a partially written line as dropped, and starts the next on a new line', () => {
   const module = join(process.cwd(), 'app/platform/log-segments.ts');
   const flags = ['--disable-warning=ExperimentalWarning', '--input-type=module', '--eval', CUT_WRITER];
   const { status, signal, stderr } = spawnSync(process.execPath, [...flags, module, folder], { encoding: 'utf8' });

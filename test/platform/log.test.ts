@@ -1,4 +1,4 @@
-/** The log: what a line consists of, and that it has known fields alone. */
+/** Tests the logger's output format and field types. */
 
 import { expect, test } from '@jest/globals';
 import { createLogger, type Log } from '../../app/platform/log.ts';
@@ -9,7 +9,7 @@ function listeningLog(): { log: Log; lines: Record<string, unknown>[] } {
   return { log: createLogger({ service: 'webhead', write: (line) => void lines.push(JSON.parse(line)) }), lines };
 }
 
-test('a line says when, who and what, in fields that are described', () => {
+test('a line has the standard fields, and all of its fields are defined', () => {
   const { log, lines } = listeningLog();
   log.error({ uid: 'a', err: new Error('gone') }, 'a request failed');
   expect(lines).toEqual([
@@ -21,7 +21,7 @@ test('a line says when, who and what, in fields that are described', () => {
   expect(names.filter((name) => !(name in OWN_FIELDS || name in LINE_FIELDS))).toEqual([]);
 });
 
-test('each line has an id of its own, also beside another log of the process', () => {
+test('line ids are unique across the loggers of a process', () => {
   const [one, another] = [listeningLog(), listeningLog()];
   for (const { log } of [one, another, one]) log.info('a line');
   const ids = [...one.lines, ...another.lines].map(({ id }) => id);
@@ -29,13 +29,13 @@ test('each line has an id of its own, also beside another log of the process', (
   for (const id of ids) expect(id).toMatch(/^[0-9a-f]{20}-[0-9a-z]+$/);
 });
 
-test('a reason is rid of addresses, as errors are', () => {
+test('email addresses are redacted from `reason`', () => {
   const { log, lines } = listeningLog();
   log.warn({ reason: 'no such mailbox: jane@example.org' }, 'a mail did not leave');
   expect(lines[0]).toMatchObject({ reason: 'no such mailbox: …@…' });
 });
 
-test('a field that is not described, or has another type, does not compile', () => {
+test('an unknown or wrongly typed field does not compile', () => {
   const { log, lines } = listeningLog();
   const password = { uid: 'a', password: 'b' };
   // @ts-expect-error: unknown, and in a variable
@@ -45,7 +45,7 @@ test('a field that is not described, or has another type, does not compile', () 
   expect(lines).toHaveLength(2);
 });
 
-test('no field of a line has the name of one that the agent adds', () => {
+test('logger, agent and caller field names do not overlap', () => {
   const names = [OWN_FIELDS, AGENT_FIELDS, LINE_FIELDS].flatMap((fields) => Object.keys(fields));
   expect(names).toHaveLength(new Set(names).size);
 });

@@ -1,4 +1,4 @@
-/** A service outlives the packages that it was started from. */
+/** Tests that child processes can still be spawned after the Node executable is deleted. */
 
 import { execFileSync } from 'node:child_process';
 import { constants, copyFileSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { nodeProgram } from '../../app/platform/node-program.ts';
 
-test('it is the one that runs, as long as that is there', () => expect(nodeProgram()).toBe(process.execPath));
+test('returns process.execPath while that file exists', () => expect(nodeProgram()).toBe(process.execPath));
 
-(process.platform === 'linux' ? test : test.skip)('a Node whose file is gone starts others all the same', () => {
+(process.platform === 'linux' ? test : test.skip)('returns a working path after the executable is deleted', () => {
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
   const node = join(folder, 'node');
   copyFileSync(process.execPath, node, constants.COPYFILE_FICLONE);

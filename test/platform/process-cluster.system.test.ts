@@ -1,4 +1,7 @@
-/** Processes that share a port: replaced under load without a failed request, after a crash, and not by ones that cannot serve. Slow: whole drains. */
+/**
+ * Tests rolling restarts and crash recovery of cluster workers under load. Slow, because it waits for connection
+ * draining.
+ */
 
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -30,7 +33,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true });
 });
 
-/** Which process answers. A connection of its own each time, so that all processes get their turn. */
+/** Returns the pid of the responding worker. Uses a new connection each time, so that all workers are reached. */
 async function answeringPid(): Promise<number> {
   const { body } = await request(url, { reset: true });
   const { pid } = (await body.json()) as { pid: number };
@@ -43,7 +46,11 @@ async function answeringPids(): Promise<ReadonlySet<number>> {
   return pids;
 }
 
-/** Keeps clients asking over kept connections while something happens. @returns how many answers they got; throws when one failed. */
+/**
+ * Sends requests over keep-alive connections while the action runs.
+ * @returns the number of responses
+ * @throws if any request fails
+ */
 async function underLoad(happening: () => Promise<void>): Promise<number> {
   let answers = 0;
   let asking = true;
@@ -51,7 +58,7 @@ async function underLoad(happening: () => Promise<void>): Promise<number> {
     while (asking) {
       const { statusCode, body } = await request(url, { dispatcher: clients });
       await body.dump();
-      if (statusCode !== 200) throw new Error(`answered ${statusCode}`);
+      if (statusCode !== 200) throw new Error(`responded with ${statusCode}`);
       answers += 1;
     }
   });
@@ -64,7 +71,7 @@ async function underLoad(happening: () => Promise<void>): Promise<number> {
   return answers;
 }
 
-test('SIGTERM to one worker after the other fails no request of clients that keep their connections', async () => {
+test('sending SIGTERM to each worker in turn fails no requests on keep-alive connections', async () => {
   const first = await answeringPids();
   expect(first.size).toBe(2);
   const answers = await underLoad(async () => {
@@ -81,7 +88,7 @@ test('SIGTERM to one worker after the other fails no request of clients that kee
   expect([...second].filter((pid) => first.has(pid))).toEqual([]);
 });
 
-test('SIGHUP, even a second time meanwhile, replaces each worker once and fails no request', async () => {
+test('overlapping SIGHUPs replace each worker once and fail no requests', async () => {
   const first = await answeringPids();
   await underLoad(async () => {
     service.signal('SIGHUP');
@@ -96,20 +103,20 @@ test('SIGHUP, even a second time meanwhile, replaces each worker once and fails 
   expect(service.log.filter(({ msg }) => msg === 'listening')).toHaveLength(4);
 });
 
-test('new workers that cannot start leave the old ones serving', async () => {
+test('old workers keep serving if new workers fail to start', async () => {
   const first = await answeringPids();
   await writeFile(broken, '');
   await underLoad(async () => {
     service.signal('SIGHUP');
-    await service.said('a new worker does not serve: the old ones stay');
+    await service.said('a new worker failed to start: keeping the old workers');
   });
   expect(await answeringPids()).toEqual(first);
 });
 
 test.each([
-  ['ends at once', '', 'a process ended and is started again'],
-  ['gets no process', 'no process', 'a process cannot be started, and is tried again'],
-])('a worker that was killed is replaced, and one that %s is tried again until it serves', async (_what, why, line) => {
+  ['exits immediately', '', 'a process ended and will be restarted'],
+  ['cannot be spawned', 'no process', 'failed to spawn a process; retrying'],
+])('a killed worker is replaced, with retries if the replacement %s', async (_what, why, line) => {
   const [victim = 0] = await answeringPids();
   await writeFile(broken, why);
   process.kill(victim, 'SIGKILL');

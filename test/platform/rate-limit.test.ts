@@ -1,4 +1,4 @@
-/** Token buckets: a burst, then a steady rate, in bounded memory. */
+/** Tests the token bucket rate limiter. */
 
 import { expect, test } from '@jest/globals';
 import { createRateLimit } from '../../app/platform/rate-limit.ts';
@@ -8,7 +8,7 @@ function limitWithClock(options: { burst: number; perMinute: number; keysMax: nu
   return { clock, limit: createRateLimit({ ...options, now: () => clock.now }) };
 }
 
-test('a burst goes through at once, and after it one each interval', () => {
+test('allows a burst, then one call per interval', () => {
   const { clock, limit } = limitWithClock({ burst: 3, perMinute: 6, keysMax: 10 });
   expect([1, 2, 3, 4].map(() => limit.take('a'))).toEqual([0, 0, 0, 10]);
   clock.now += 9_999;
@@ -17,7 +17,7 @@ test('a burst goes through at once, and after it one each interval', () => {
   expect([limit.take('a'), limit.take('a')]).toEqual([0, 10]);
 });
 
-test('who was refused need not wait longer for having asked', () => {
+test('rejected calls do not extend the wait', () => {
   const { clock, limit } = limitWithClock({ burst: 1, perMinute: 1, keysMax: 10 });
   limit.take('a');
   for (let count = 0; count < 100; count += 1) expect(limit.take('a')).toBe(60);
@@ -25,13 +25,13 @@ test('who was refused need not wait longer for having asked', () => {
   expect(limit.take('a')).toBe(0);
 });
 
-test('who waited long has one burst, not more', () => {
+test('a long idle time allows only one burst', () => {
   const { clock, limit } = limitWithClock({ burst: 2, perMinute: 60, keysMax: 10 });
   clock.now += 86_400_000;
   expect([1, 2, 3].map(() => limit.take('a'))).toEqual([0, 0, 1]);
 });
 
-test('a clock that is set back gives nothing away and takes nothing', () => {
+test('setting the clock back neither adds nor removes tokens', () => {
   const { clock, limit } = limitWithClock({ burst: 2, perMinute: 1, keysMax: 10 });
   limit.take('a');
   clock.now -= 3_600_000;
@@ -42,12 +42,12 @@ test('a clock that is set back gives nothing away and takes nothing', () => {
   expect(limit.take('a')).toBe(0);
 });
 
-test('one key says nothing about another', () => {
+test('keys are independent', () => {
   const { limit } = limitWithClock({ burst: 1, perMinute: 1, keysMax: 10 });
   expect([limit.take('a'), limit.take('b'), limit.take('a')]).toEqual([0, 0, 60]);
 });
 
-test('beyond its memory it forgets the key that was idle longest', () => {
+test('evicts the least recently used key beyond keysMax', () => {
   const { limit } = limitWithClock({ burst: 2, perMinute: 1, keysMax: 2 });
   limit.take('a');
   limit.take('b');

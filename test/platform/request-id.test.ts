@@ -1,4 +1,4 @@
-/** One request can be followed through all services by one id, which no client chooses. */
+/** Tests that request ids propagate across services and cannot be set by clients. */
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -27,7 +27,7 @@ interface Line {
   readonly msg: string;
 }
 
-/** A service behind another one. Both log each request before and after a wait, and when it is answered. */
+/** Starts a front service that calls a back service. Both log during and after each request. */
 async function startServices() {
   const lines: Line[] = [];
   const logOf = (service: string) => createLogger({ service, write: (line) => void lines.push(JSON.parse(line)) });
@@ -41,7 +41,7 @@ async function startServices() {
     });
     return { app, log };
   });
-  if (front === undefined || back === undefined) throw new Error('there are two services');
+  if (front === undefined || back === undefined) throw new Error('expected two services');
   const url = `http://${HOST}:${port}`;
   const caller = createServiceCaller({ url, secrets: SECRETS, connectionsMax: 4, callsMax: 100, timeoutMs: 10_000 });
   const { verify } = createServiceCallVerifier(back.app, { url, callers: { webhead: SECRETS }, now: Date.now });
@@ -84,7 +84,7 @@ const ask = (url: string, uid: string) =>
     headers: { 'content-type': 'application/json', 'x-request-id': 'chosen-by-a-client' },
   });
 
-test('all lines of a request have its id, in each service that it reaches, and no other request has it', async () => {
+test("all of a request's log lines share one unique id across services", async () => {
   const { lines, frontUrl } = await startServices();
   const uids = Array.from({ length: 20 }, (_, number) => `uid-${number}`);
   await Promise.all(uids.map((uid) => ask(frontUrl, uid)));
@@ -95,14 +95,14 @@ test('all lines of a request have its id, in each service that it reaches, and n
   expect(new Set(ids.flat()).size).toBe(uids.length);
 });
 
-test('an id that comes without a signature is not taken', async () => {
+test('the id of an unsigned request is ignored', async () => {
   const { lines, backUrl } = await startServices();
   expect((await ask(backUrl, 'a')).status).toBe(401);
   await until('a line', () => lines.length === 1);
   expect(lines[0]?.requestId).toMatch(/^[0-9a-f]{20}-/);
 });
 
-test('work that was put off has the id of its request, and work of no request has none', async () => {
+test('deferred work keeps its request id, and other work has none', async () => {
   expect(currentRequestId()).toBeUndefined();
   const work = async () => {
     await wait(1);

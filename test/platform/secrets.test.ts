@@ -1,4 +1,4 @@
-/** Secrets: from AWS Secrets Manager through its SDK, and their files, which are whole or not there. */
+/** Tests reading secrets from a stub Secrets Manager endpoint, and writing secret files atomically. */
 
 import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { createServer, type IncomingHttpHeaders, type Server } from 'node:http';
@@ -11,7 +11,7 @@ import { readPairSecrets, readSecret } from '../../app/platform/secrets.ts';
 
 const KEY = 'ab'.repeat(32);
 
-describe('a secret of Secrets Manager', () => {
+describe('a Secrets Manager secret', () => {
   const environment = { ...process.env };
   let endpoint: Server;
   let asked: { headers: IncomingHttpHeaders; body: unknown }[] = [];
@@ -43,7 +43,7 @@ describe('a secret of Secrets Manager', () => {
     await new Promise((resolve) => endpoint.close(resolve));
   });
 
-  test('is asked for by its name', async () => {
+  test('is fetched by name', async () => {
     answer = { status: 200, body: { Name: 'prod/webhead', SecretString: 'hush' } };
     expect(await readSecret('secretsmanager:prod/webhead')).toBe('hush');
     expect(asked).toHaveLength(1);
@@ -51,7 +51,7 @@ describe('a secret of Secrets Manager', () => {
     expect(asked[0]?.headers['x-amz-target']).toBe('secretsmanager.GetSecretValue');
   });
 
-  test('that is not there, may not be read or holds no text is told by its name', async () => {
+  test('is named in the error if it is missing or binary', async () => {
     answer = { status: 400, body: { __type: 'ResourceNotFoundException' } };
     await expect(readSecret('secretsmanager:gone')).rejects.toMatchObject({
       name: 'SecretUnavailable',
@@ -62,7 +62,7 @@ describe('a secret of Secrets Manager', () => {
     await expect(readSecret('secretsmanager:binary')).rejects.toThrow('secret secretsmanager:binary holds no text');
   });
 
-  test('shared by two clusters has two ids, or the one before would stand in for the new one', async () => {
+  test('for a service pair must have different current and previous ids', async () => {
     const pair = (previous: string) => ({
       current: { id: 'webhead-2', key: KEY },
       previous: { id: previous, key: KEY },
@@ -74,7 +74,7 @@ describe('a secret of Secrets Manager', () => {
   });
 });
 
-describe("a secret's file", () => {
+describe('a secret file', () => {
   let folder: string;
   beforeEach(async () => {
     folder = await mkdtemp(join(tmpdir(), 'picl-idp-secret-'));
@@ -83,14 +83,14 @@ describe("a secret's file", () => {
     await rm(folder, { recursive: true });
   });
 
-  test('can be read by its owner alone', async () => {
+  test('is readable only by its owner', async () => {
     const path = join(folder, 'secret');
     await writeSecretFile(path, 'hush', { replace: false });
     expect((await stat(path)).mode & 0o777).toBe(0o600);
     expect(await readSecret(`file:${path}`)).toBe('hush');
   });
 
-  test('that is there stays as it is, unless it is to be replaced; nothing is left beside it', async () => {
+  test('is overwritten only with `replace`, and leaves no temporary file', async () => {
     const path = join(folder, 'secret');
     await writeSecretFile(path, 'first', { replace: false });
     await expect(writeSecretFile(path, 'second', { replace: false })).rejects.toMatchObject({ code: 'EEXIST' });
@@ -100,7 +100,7 @@ describe("a secret's file", () => {
     expect(await readdir(folder)).toEqual(['secret']);
   });
 
-  test('is written by one of many writers at once', async () => {
+  test('is created by exactly one of several concurrent writers', async () => {
     const path = join(folder, 'secret');
     const all = await Promise.allSettled(
       Array.from({ length: 10 }, (_, writer) => writeSecretFile(path, `writer ${writer}`, { replace: false })),

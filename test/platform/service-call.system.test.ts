@@ -1,4 +1,4 @@
-/** What the kernel does with the connections between services. Needs Linux, and `ss`. */
+/** Tests TCP keepalive on service-to-service connections. Requires Linux and `ss`. */
 
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,7 +8,7 @@ import { expect, test } from '@jest/globals';
 import { createServiceCaller } from '../../app/platform/service-call/caller.ts';
 import { until } from '../support/until.ts';
 
-test('an idle connection is probed within seconds, so that one into a lost zone is closed before a request needs it', async () => {
+test('an idle connection gets a keepalive probe within seconds, to detect a failed zone early', async () => {
   const server = createServer({ keepAliveTimeout: 75_000 }, (_request, response) => response.end('{}'));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
@@ -18,7 +18,7 @@ test('an idle connection is probed within seconds, so that one into a lost zone 
   try {
     await caller.get('/');
     const connection = () => execFileSync('ss', ['-Htno', 'dport', `:${port}`], { encoding: 'utf8' });
-    await until('all to be acknowledged', () => connection().includes('keepalive'));
+    await until('the keepalive timer', () => connection().includes('keepalive'));
     expect(connection()).toMatch(/timer:\(keepalive,([0-3](\.\d+ms|sec)|\d{1,3}ms)?,0\)/);
   } finally {
     await caller.close();

@@ -1,4 +1,4 @@
-/** Calls between services: who may call, what is refused, and what a caller is told of a neighbour that is gone, slow or busy. */
+/** Tests the authentication of service-to-service calls, and the errors when a service is down, slow or overloaded. */
 
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
@@ -23,7 +23,7 @@ afterEach(async () => {
   for (const close of closing.splice(0)) await close();
 });
 
-/** A service that answers who called it, for callers that know either secret. */
+/** Starts a service that accepts both secrets and echoes the caller's name. */
 async function startService({ clockOffsetMs = 0 } = {}) {
   const port = await freePort();
   const url = `http://127.0.0.1:${port}`;
@@ -62,7 +62,7 @@ function callerOf(
 }
 
 describe('a call', () => {
-  test('is known by the new secret and by the one before', async () => {
+  test('is accepted with the current or the previous secret', async () => {
     const url = await startService();
     for (const secret of [NEW, OLD]) {
       expect(await callerOf(url, { secret }).call('/echo', { a: 'é' })).toEqual({
@@ -72,7 +72,7 @@ describe('a call', () => {
     }
   });
 
-  test('by a wrong secret or an unknown caller is refused', async () => {
+  test('is rejected with a wrong secret or an unknown caller', async () => {
     const url = await startService();
     for (const secret of [
       { ...NEW, key: 'cc'.repeat(32) },
@@ -83,7 +83,7 @@ describe('a call', () => {
     expect((await fetch(`${url}/echo`, { method: 'POST' })).status).toBe(new CallRefused('').statusCode);
   });
 
-  test('whose body was changed on the way is refused', async () => {
+  test('is rejected if its signature is replayed with another body', async () => {
     const url = await startService();
     let authorization = '';
     const spy = createHttpServer({ bodyBytesMax: 1000, drainMs: 0 });
@@ -93,7 +93,7 @@ describe('a call', () => {
     });
     await spy.listen({ host: '127.0.0.1', port: 0 });
     closing.push(() => spy.close());
-    // Signed for the service, sent to the spy: the signature covers the host and port that were configured.
+    // Capture a signature at the spy. It covers the host and port that the caller was configured with.
     const signed = createServiceCaller({
       url: `http://127.0.0.1:${listeningPort(spy)}`,
       secrets: { current: NEW },
@@ -111,14 +111,14 @@ describe('a call', () => {
     expect(replay.status).toBe(401);
   });
 
-  test('from a clock that differs by more than a minute is refused', async () => {
+  test('is rejected with a clock skew of more than a minute', async () => {
     const url = await startService({ clockOffsetMs: 61_000 });
     expect((await callerOf(url).call('/echo', {})).statusCode).toBe(401);
   });
 });
 
-describe('a neighbour', () => {
-  test('that is gone fails the call with the connection error, not with a timeout', async () => {
+describe('the caller', () => {
+  test('fails with the connection error, not a timeout, if the service is down', async () => {
     const gone = await startResetter();
     closing.push(gone.close);
     await expect(callerOf(`http://127.0.0.1:${gone.port}`).call('/echo', {})).rejects.toMatchObject({
@@ -127,8 +127,8 @@ describe('a neighbour', () => {
     });
   });
 
-  test('that takes the call and never answers is told when the time is over', async () => {
-    // It reads, or it would never learn that the caller has hung up.
+  test('times out if the service never responds', async () => {
+    // The server must read, or it would never notice that the caller has disconnected.
     const silent = createServer((socket) => socket.resume());
     await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
     closing.push(async () => silent.close());
@@ -137,7 +137,7 @@ describe('a neighbour', () => {
     await expect(caller.call('/echo', {})).rejects.toThrow(NeighbourUnavailable);
   });
 
-  test('that is busy passes on when to come again', async () => {
+  test("passes on an overloaded service's Retry-After", async () => {
     const url = await startService();
     await expect(callerOf(url).call('/busy', {})).rejects.toMatchObject({
       name: 'NeighbourUnavailable',
@@ -145,7 +145,7 @@ describe('a neighbour', () => {
     });
   });
 
-  test('is not asked by more than it may be', async () => {
+  test('rejects calls beyond callsMax', async () => {
     const url = await startService();
     const caller = callerOf(url, { callsMax: 2 });
     const all = await Promise.allSettled(Array.from({ length: 5 }, () => caller.call('/echo', {})));
@@ -167,7 +167,7 @@ describe('a secret', () => {
     await expect(readSecret('file:/nowhere')).rejects.toThrow(SecretUnavailable);
   });
 
-  test('of another shape is told by its members, never by its value', async () => {
+  test('is reported by its invalid fields, never by its value', async () => {
     const reference = await inFile(JSON.stringify({ current: { id: 'a', key: 'hunter2' } }), 0o600);
     const error = await readPairSecrets(reference).catch((thrown: Error) => thrown);
     expect(String(error)).toContain('current.key');

@@ -1,11 +1,11 @@
-/** The queue in front of costly work: bounded in length and in time, and nothing runs that nobody waits for. */
+/** Tests the work queue's limits, cancellation and fairness. */
 
 import { expect, test } from '@jest/globals';
 import { createWorkQueue, QueueFull } from '../../app/platform/work-queue.ts';
 
 const waitingFor = () => new AbortController().signal;
 
-/** Work that ends when it is told to. */
+/** Creates a job that runs until the test calls `end`. */
 function heldWork() {
   const { promise, resolve } = Promise.withResolvers<string>();
   const state = { begun: false };
@@ -19,7 +19,7 @@ function heldWork() {
 const makeQueue = ({ runningMax = 1, waitingMax = 1, waitMsMax = 10_000 } = {}) =>
   createWorkQueue({ runningMax, waitingMax, waitMsMax });
 
-test('work runs at once while there is room, and in the order in which it came', async () => {
+test('jobs run in FIFO order', async () => {
   const queue = makeQueue({ waitingMax: 2 });
   const order: number[] = [];
   const numbered = (number: number) => async () => {
@@ -30,7 +30,7 @@ test('work runs at once while there is room, and in the order in which it came',
   expect(order).toEqual([1, 2, 3]);
 });
 
-test('never more runs than may', async () => {
+test('concurrency never exceeds runningMax', async () => {
   const queue = makeQueue({ runningMax: 2, waitingMax: 10 });
   let running = 0;
   let most = 0;
@@ -44,7 +44,7 @@ test('never more runs than may', async () => {
   expect(most).toBe(2);
 });
 
-test('one more than the queue holds is refused at once', async () => {
+test('a job is rejected immediately if the queue is full', async () => {
   const queue = makeQueue();
   const first = heldWork();
   const running = queue.run(first.work, waitingFor());
@@ -54,7 +54,7 @@ test('one more than the queue holds is refused at once', async () => {
   expect(await Promise.all([running, waiting])).toEqual(['done', 'second']);
 });
 
-test('what waited too long is refused, and does not run later', async () => {
+test('a job that times out in the queue is rejected and never runs', async () => {
   const queue = makeQueue({ waitMsMax: 10 });
   const first = heldWork();
   const late = heldWork();
@@ -65,7 +65,7 @@ test('what waited too long is refused, and does not run later', async () => {
   expect(late.state.begun).toBe(false);
 });
 
-test('what nobody waits for any more leaves the queue, and makes room', async () => {
+test('an aborted job never runs and frees its place in the queue', async () => {
   const queue = makeQueue();
   const first = heldWork();
   const running = queue.run(first.work, waitingFor());
@@ -73,14 +73,14 @@ test('what nobody waits for any more leaves the queue, and makes room', async ()
   const dropped = heldWork();
   const waiting = queue.run(dropped.work, gone.signal);
   gone.abort();
-  await expect(waiting).rejects.toThrow('nobody waits');
+  await expect(waiting).rejects.toThrow('the job was aborted');
   const next = queue.run(async () => 'next', waitingFor());
   first.end();
   expect(await Promise.all([running, next])).toEqual(['done', 'next']);
   expect(dropped.state.begun).toBe(false);
 });
 
-test('work that fails gives its place back', async () => {
+test('a failed job releases its slot', async () => {
   const queue = makeQueue({ waitingMax: 0 });
   const failing = async () => {
     throw new RangeError('broken');

@@ -1,4 +1,4 @@
-/** What a released version stored, opened by today's box: clients find all of it, with what they had kept. Slow: real scrypt. */
+/** Tests that the current box can use each release's data folder and backup. Slow, because it uses real scrypt. */
 
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -31,17 +31,18 @@ describe.each(RELEASES)('the data of %s', (release) => {
   const client = () => createAccountsClient({ url: box.accountsUrl });
 
   test(
-    'has the accounts, keys, sessions, devices, refresh tokens, places of Sync and records that were written down',
+    'has the expected accounts, keys, sessions, devices, refresh tokens, node assignments and records',
     async () => expect(await findAll(people)).toEqual(people),
     STEP_MS,
   );
 
   test(
-    'stays whole for everybody else when some change their password or confirm their address, and after a restart',
+    'stays intact after a password change, an email verification and a restart',
     async () => {
       const changing = people.find(({ session }) => session !== undefined);
       const confirming = people.find(({ verified }) => !verified);
-      if (changing?.session === undefined || confirming === undefined) throw new Error('nobody to go on with');
+      if (changing?.session === undefined || confirming === undefined)
+        throw new Error('the fixture needs a signed-in user and an unverified user');
 
       const { email, password, session } = changing;
       const passwords = { oldPassword: password, newPassword: NEW_PASSWORD };
@@ -97,7 +98,7 @@ describe.each(RELEASES.filter((release) => existsSync(fileOf(release, 'backup.ta
     );
 
     test(
-      'restored into its own data folder, has everything that was written down',
+      'restores all expected data into its original folder',
       async () => {
         const { running, report } = await restoreInto(data.folder);
         expect(report).toMatchObject({ accounts: 'kept', lostSecrets: [], warnings: [] });
@@ -107,7 +108,7 @@ describe.each(RELEASES.filter((release) => existsSync(fileOf(release, 'backup.ta
     );
 
     test(
-      'restored into a new folder, has the accounts, keys, places of Sync and records, and no session or refresh token',
+      'restores accounts, keys, node assignments and records into a new folder, but no sessions or refresh tokens',
       async () => {
         const { running, report } = await restoreInto(join(dirname(data.folder), 'new'));
         expect(report).toMatchObject({ accounts: 'restored', warnings: [] });
@@ -120,7 +121,7 @@ describe.each(RELEASES.filter((release) => existsSync(fileOf(release, 'backup.ta
           }
           await expect(client.sessionStatus(session)).rejects.toMatchObject({ errno: 110 });
           const refreshed = askOauth({ grant_type: 'refresh_token', refresh_token: refresh }, running);
-          await expect(refreshed).rejects.toThrow(/no access by refresh_token/);
+          await expect(refreshed).rejects.toThrow(/the refresh_token grant failed/);
           const { sessionToken } = await client.login(expected);
           expect(await client.devices(sessionToken)).toEqual([]);
           const access = { ...(await findAccess(client, sessionToken)), kB: account.kB ?? '' };

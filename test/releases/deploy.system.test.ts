@@ -1,4 +1,7 @@
-/** Two releases beside each other, as every deploy has them: whatever is new on one side of a call, the other side goes on. Slow: real scrypt. */
+/**
+ * Tests that current and released services interoperate in both directions, as they must during a deploy. Slow, because
+ * it uses real scrypt.
+ */
 
 import { afterAll, beforeAll, describe, test } from '@jest/globals';
 import { bearerFetch } from '../support/bearer-fetch.ts';
@@ -11,11 +14,11 @@ const DEPLOYS = RELEASES.flatMap((release) =>
   (['today', 'released'] as const).map((front: Side) => ({
     release,
     front,
-    title: front === 'today' ? `this commit before ${release}` : `${release} before this commit`,
+    title: front === 'today' ? `this commit in front of ${release}` : `${release} in front of this commit`,
   })),
 );
 
-describe.each(DEPLOYS)('webhead and token server of $title, with its dbwriter and keysigner', ({ release, front }) => {
+describe.each(DEPLOYS)('mixed services ($title)', ({ release, front }) => {
   let services: Services;
   beforeAll(async () => {
     services = await startServices({ release, front });
@@ -24,14 +27,18 @@ describe.each(DEPLOYS)('webhead and token server of $title, with its dbwriter an
     await services?.stop();
   }, STEP_MS);
 
-  test('serve an account for its whole life', () => liveWholeLife(services, fetch), STEP_MS);
+  test("support an account's full lifecycle", () => liveWholeLife(services, fetch), STEP_MS);
 
-  // The released webheads know no such clients, whatever is behind them.
+  // The released webheads do not support bearer authentication.
   if (front === 'today')
-    test('serve it when its clients bear ids', () => liveWholeLife(services, bearerFetch(fetch)), STEP_MS);
+    test(
+      'support the lifecycle with bearer authentication',
+      () => liveWholeLife(services, bearerFetch(fetch)),
+      STEP_MS,
+    );
 
   test(
-    'serve it when its requests go to webheads of both releases in turn',
+    'support the lifecycle when requests alternate between the webheads of both releases',
     async () => {
       let requests = 0;
       const inTurn = (url: string, init: RequestInit) => {

@@ -1,4 +1,4 @@
-/** People for a release to be kept with: a box that has them, and what each of them must find again. */
+/** Creates a release's data fixture: a box's data folder with test users, and each user's expected state. */
 
 import { execFileSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -10,10 +10,10 @@ import { startBox, type TestBox } from '../support/box.ts';
 import { findPerson, openRefresh, type Person } from './people.ts';
 
 const PEOPLE = 12;
-/** Below those that systems give to whoever asks for any: it should be free whenever the data are opened again. */
+/** Below the ephemeral port range, so it should be free whenever the fixture is used. */
 const PORT = '29000';
 
-/** @param archive where the data folder goes. @returns everybody who is in it */
+/** @param archive the file to which the data folder is written. @returns the users in it */
 export async function keepPeople(archive: string): Promise<readonly Person[]> {
   const parent = await mkdtemp(join(tmpdir(), 'picl-idp-kept-'));
   const box = await startBox({ dataFolder: join(parent, 'data'), parameters: ['--port', PORT] });
@@ -38,7 +38,7 @@ export async function keepPeople(archive: string): Promise<readonly Person[]> {
   return people;
 }
 
-/** Every fourth does not confirm their address. */
+/** Creates a user. Every fourth user stays unverified. */
 async function makePerson(box: TestBox, number: number): Promise<Person> {
   const client = createAccountsClient({ url: box.accountsUrl });
   const person = { email: `Kept.${number}@example.org`, password: `pässword ${number}` };

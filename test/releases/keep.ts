@@ -1,4 +1,6 @@
-/** Keeps a release for every later commit to be tested against: `npx node test/releases/keep.ts COMMIT`, in a checkout of it. */
+/**
+ * Records a release's compatibility fixtures. Run `npx node test/releases/keep.ts COMMIT` in a checkout of that commit.
+ */
 
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -15,7 +17,8 @@ const ENTRY_POINTS = ['webhead', 'stretcher', 'keysigner', 'dbwriter', 'tokenser
 const BESIDE_THEM = ['package.json', 'release.json', 'pages'];
 
 const [commit = ''] = process.argv.slice(2);
-if (!/^[0-9a-f]{7}$/.test(commit)) throw new Error('which commit? Its first seven digits name the folder');
+if (!/^[0-9a-f]{7}$/.test(commit))
+  throw new Error('expected the first seven characters of the commit hash as the argument');
 const kept = join(process.cwd(), 'test/releases', commit);
 mkdirSync(kept, { recursive: true });
 
@@ -46,7 +49,7 @@ writeJson('schema.json', {
 await close();
 if (!existsSync(join(kept, 'data.tar.gz'))) writeJson('expected.json', await keepPeople(join(kept, 'data.tar.gz')));
 
-/** What the services run of the release: their programs, and whatever these import. */
+/** Returns the given entry points and every bundle file that they import. */
 function programsFrom(names: readonly string[]): readonly string[] {
   const found = new Set(names);
   for (const name of found) {

@@ -1,4 +1,4 @@
-/** An account's whole life as its clients live it: each step must be answered as it was before, whichever releases answer. */
+/** Runs an account's full lifecycle through the public API. The results must be the same for any mix of releases. */
 
 import { createHash, randomBytes } from 'node:crypto';
 import { expect } from '@jest/globals';
@@ -12,7 +12,7 @@ const HOUR_MS = 3_600_000;
 const SYNC = '/1.0/sync/1.5';
 const ERRNO = { unknownAccount: 102, wrongPassword: 103, invalidToken: 110 };
 
-/** @param fetch how requests come to a webhead */
+/** @param fetch sends the requests to a webhead */
 export async function liveWholeLife(services: Services, fetch: typeof globalThis.fetch): Promise<void> {
   const { accountsUrl, mailUrl } = services;
   const client = createAccountsClient({ url: accountsUrl, fetch });
@@ -56,7 +56,7 @@ interface SignedIn {
   readonly kB: string;
 }
 
-/** The place by an access token, as browsers of today ask. Token servers of both releases must tell the same. */
+/** Gets the node assignment with an access token, as current browsers do. Both releases' token servers must agree. */
 async function placeOf({ tokenServers }: Services, { client, sessionToken, kB }: SignedIn) {
   const access = await findAccess(client, sessionToken);
   const places = [];
@@ -65,7 +65,7 @@ async function placeOf({ tokenServers }: Services, { client, sessionToken, kB }:
   return places[0];
 }
 
-/** The same by a certificate, as browsers asked before. */
+/** Gets the node assignment with a BrowserID assertion, as older browsers do. */
 async function placeByCertificate(
   { tokenServers, tokensOrigin: audience }: Services,
   { client, sessionToken, kB }: SignedIn,
@@ -82,7 +82,7 @@ async function placeByCertificate(
   return places[0];
 }
 
-/** Tokens of an OAuth client: one that lasts, and new access for it. */
+/** Obtains an OAuth refresh token and exchanges it for an access token. */
 async function liveWithTokens(
   { accountsUrl }: Services,
   { client, sessionToken, fetch }: Omit<SignedIn, 'kB'> & { fetch: typeof globalThis.fetch },

@@ -1,4 +1,4 @@
-/** What a person of a released version has, and finding it again as their clients do, by the public interface alone. */
+/** Reads a fixture user's state through the public API, as a client would. */
 
 import { createHash, randomBytes } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -12,7 +12,7 @@ const FIREFOX = '5882386c6d801776';
 const TRIES_MAX = 10;
 const RETRY_MS = 1000;
 
-/** As `expected.json` has it. Who did not confirm their address has an account, and no more. */
+/** An entry of `expected.json`. Unverified users have none of the optional fields. */
 export interface Person {
   readonly email: string;
   readonly password: string;
@@ -20,18 +20,18 @@ export interface Person {
   readonly uid: string;
   readonly kA?: string;
   readonly kB?: string;
-  /** A session, and the device that has it. */
+  /** The token of the session that registered `device`. */
   readonly session?: string;
   readonly device?: string;
   readonly device_name?: string;
-  /** Of Firefox, for Sync. */
+  /** Firefox's refresh token for Sync. */
   readonly refresh?: string;
-  /** When kB was made. ms */
+  /** When kB was created, in ms since the epoch. */
   readonly rotated?: number;
-  /** The place at the token server. */
+  /** The uid assigned by the token server. */
   readonly sync_uid?: number;
   readonly sync_node?: string;
-  /** What is stored there, by collection, in the order of ids. Release a014994 had no storage service. */
+  /** Sync records by collection, sorted by id. Release a014994 had no storage service. */
   readonly records?: Records;
 }
 
@@ -40,16 +40,17 @@ type Records = Readonly<Record<string, readonly { readonly id: string }[]>>;
 
 type Urls = Pick<TestBox, 'accountsUrl' | 'tokensUrl'>;
 
-/** Everything of a person that can be found, in the form in which it was written down. @throws what a client throws that is refused */
+/** Reads a user's current state in the format of `expected.json`. @throws if any request is rejected */
 export async function findPerson(urls: Urls, person: Person): Promise<Person> {
   const { email, password, session, refresh } = person;
   const client = createAccountsClient({ url: urls.accountsUrl });
   const found = await findAccount(client, { email, password });
   if (session === undefined || refresh === undefined) return found;
   const { uid } = await client.sessionStatus(session);
-  if (uid !== found.uid) throw new Error(`the session of ${email} is one of ${uid}`);
+  if (uid !== found.uid) throw new Error(`the session of ${email} belongs to ${uid}`);
   const [device, ...others] = await client.devices(session);
-  if (device?.isCurrentDevice !== true || others.length > 0) throw new Error(`not one device of ${email}, its own`);
+  if (device?.isCurrentDevice !== true || others.length > 0)
+    throw new Error(`expected ${email} to have only the current device`);
   const rotated = await findRotation(client, session);
   const { access_token: accessToken } = await askOauth({ grant_type: 'refresh_token', refresh_token: refresh }, urls);
   const access = { accessToken, kB: found.kB ?? '', rotated };
@@ -65,7 +66,7 @@ export async function findPerson(urls: Urls, person: Person): Promise<Person> {
   };
 }
 
-/** Signs in. */
+/** Signs in and returns the account with its keys. */
 export async function findAccount(
   client: AccountsClient,
   { email, password }: Pick<Person, 'email' | 'password'>,
@@ -76,7 +77,7 @@ export async function findAccount(
   return { email: stored, password, verified, uid: opened.uid, ...keys };
 }
 
-/** Access to Sync for a session, and when the keys of its account were made. */
+/** Gets a Sync access token and the key rotation timestamp for a session. */
 export async function findAccess(client: AccountsClient, session: string): Promise<SyncAccess> {
   const asked = { clientId: FIREFOX, scope: SYNC_SCOPE };
   const { access_token: accessToken } = await client.accessToken(session, asked);
@@ -85,7 +86,7 @@ export async function findAccess(client: AccountsClient, session: string): Promi
 
 interface SyncAccess {
   readonly accessToken: string;
-  /** ms */
+  /** The key rotation timestamp, in ms since the epoch. */
   readonly rotated: number;
 }
 
@@ -94,13 +95,13 @@ async function findRotation(client: AccountsClient, session: string): Promise<nu
   return made[SYNC_SCOPE]?.keyRotationTimestamp ?? 0;
 }
 
-/** Where OAuth's requests go, and how. */
+/** The server and fetch function for OAuth requests. */
 interface OauthWay {
   readonly accountsUrl: string;
   readonly fetch?: typeof globalThis.fetch;
 }
 
-/** Lets Firefox in by a code. @returns its refresh token */
+/** Runs Firefox's authorization code flow. @returns the refresh token */
 export async function openRefresh(client: AccountsClient, session: string, way: OauthWay): Promise<string> {
   const verifier = randomBytes(32).toString('base64url');
   const { code } = await client.authorize(session, {
@@ -115,7 +116,7 @@ export async function openRefresh(client: AccountsClient, session: string, way: 
   return granted.refresh_token ?? '';
 }
 
-/** What Firefox is given for a refresh token or a code. */
+/** Exchanges a refresh token or an authorization code at the token endpoint. */
 export async function askOauth(
   grant: Readonly<Record<string, string>>,
   { accountsUrl, fetch = globalThis.fetch }: OauthWay,
@@ -126,13 +127,13 @@ export async function askOauth(
     body: JSON.stringify({ client_id: FIREFOX, ...grant }),
   };
   const answer = await patiently(() => fetch(`${accountsUrl}/v1/oauth/token`, request));
-  if (answer.status !== 200) throw new Error(`no access by ${grant['grant_type']}: ${await answer.text()}`);
+  if (answer.status !== 200) throw new Error(`the ${grant['grant_type']} grant failed: ${await answer.text()}`);
   return (await answer.json()) as { access_token: string };
 }
 
 type Place = Required<Pick<Person, 'sync_uid' | 'sync_node'>>;
 
-/** Asks the token server where the person's data are. */
+/** Gets the user's node assignment from the token server. */
 export async function findPlace(
   { tokensUrl }: Pick<Urls, 'tokensUrl'>,
   { accessToken, kB, rotated }: SyncAccess & { readonly kB: string },
@@ -141,7 +142,7 @@ export async function findPlace(
   return readPlace(tokensUrl, { authorization: `Bearer ${accessToken}`, 'x-keyid': kid });
 }
 
-/** Reads all of a user's collections from the storage node that the token server names. */
+/** Reads all of a user's collections from the assigned storage node. */
 export async function findRecords(
   { tokensUrl }: Pick<Urls, 'tokensUrl'>,
   { accessToken, kB, rotated }: SyncAccess & { readonly kB: string },
@@ -170,11 +171,11 @@ export async function readPlace(tokensUrl: string, headers: Readonly<Record<stri
   const answer = await patiently(() => fetch(tokensUrl, { headers }));
   const place = (await answer.json()) as { uid?: number; api_endpoint?: string };
   if (place.uid === undefined || place.api_endpoint === undefined)
-    throw new Error(`no token of Sync: ${JSON.stringify(place)}`);
+    throw new Error(`the response has no Sync token: ${JSON.stringify(place)}`);
   return { sync_uid: place.uid, sync_node: place.api_endpoint };
 }
 
-/** A machine that is busy answers 503, and clients ask again. */
+/** Retries on 503, which a busy host may return. */
 async function patiently(ask: () => Promise<Response>): Promise<Response> {
   for (let tries = 1; ; tries += 1) {
     const answer = await ask();

@@ -1,4 +1,4 @@
-/** The data folder that a released box left, and a box of today on a copy of it. */
+/** Unpacks a release's data folder and starts the current box on it. */
 
 import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -9,17 +9,17 @@ import { findPorts, PortTaken } from '../../app/box/ports.ts';
 import { startBox, type TestBox } from '../support/box.ts';
 import { fileOf, unpack } from './released.ts';
 
-/** A connection that had the port as its own end, by chance, holds it for a minute after its end. */
+/** A connection that happened to use the port keeps it in TIME_WAIT for a minute. */
 const PORT_MS_MAX = 90_000;
 
 export interface DataCopy {
   readonly folder: string;
-  /** Where the box was, which is a part of what it signed and of the names by which services know its users. */
+  /** The box's original port, which is part of its signatures and service user ids. */
   readonly port: number;
   remove(): Promise<void>;
 }
 
-/** Unpacks a folder as it was when the release was made, so that nothing in it has expired since. */
+/** Unpacks the release's data folder and refreshes its sessions, so that none has expired. */
 export async function copyData(release: string): Promise<DataCopy> {
   const parent = await mkdtemp(join(tmpdir(), 'picl-idp-released-'));
   unpack(fileOf(release, 'data.tar.gz'), parent);
@@ -29,14 +29,14 @@ export async function copyData(release: string): Promise<DataCopy> {
   return { folder, port: Number(new URL(accountsUrl).port), remove: () => rm(parent, { recursive: true }) };
 }
 
-/** A session that no device has, and a refresh token, ends when nobody uses it for four weeks. */
+/** Refresh tokens and sessions without a device expire after four weeks of inactivity. */
 function useSessionsNow(file: string): void {
   const sqlite = new DatabaseSync(file);
   sqlite.prepare('UPDATE sessions SET lastAccessAt = ?').run(Date.now());
   sqlite.close();
 }
 
-/** Starts today's box where the released one was. */
+/** Starts the current box on the release's original port. */
 export async function startOn({ folder, port }: DataCopy): Promise<TestBox> {
   const deadline = Date.now() + PORT_MS_MAX;
   for (;;) {

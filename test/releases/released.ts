@@ -1,4 +1,4 @@
-/** What is kept of each commit that counts as released: a folder here, named by the commit. */
+/** Loads the fixtures of each release from the folder that is named after its commit. */
 
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -17,19 +17,19 @@ export const fileOf = (release: string, name: string): string => join(FOLDER, re
 
 const readJson = (release: string, name: string) => JSON.parse(readFileSync(fileOf(release, name), 'utf8'));
 
-/** Who had an account, and what each had. */
+/** The release's users and their expected state. */
 export const peopleOf = (release: string): readonly Person[] => readJson(release, 'expected.json');
 
-/** The steps that its stores have run. */
+/** The release's SQLite and Cassandra migrations. */
 export const schemaOf = (
   release: string,
 ): { readonly embedded: readonly string[]; readonly ring: readonly Omit<RecordedMigration, 'isRunning'>[] } =>
   readJson(release, 'schema.json');
 
-/** What it reads of what templates tell machines, as a bake recorded it. */
+/** The units and settings that the release supports, as recorded by its bake. */
 export const readsOf = (release: string): RecordedRelease => readJson(release, 'reads.json');
 
-/** Unpacks a kept archive with the modes of its files, which git does not keep. */
+/** Unpacks a fixture archive with its file modes, which git would not preserve. */
 export function unpack(archive: string, folder: string): void {
   execFileSync('tar', ['-xzpf', archive, '-C', folder]);
 }

@@ -1,4 +1,4 @@
-/** The steps of both stores' schemas that a released version has run: stores out there remember them, and never run them again. */
+/** Tests that released migrations never change, because existing databases will not run them again. */
 
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true }));
 
-/** Brings a file to today's schema. @returns each table and index as it was made, and what the steps themselves wrote */
+/** Migrates a file to the current schema. @returns the migrations that ran, the resulting DDL and the seeded rows */
 async function schemaToday(file: string) {
   const { database, close } = openSqlite({ file, readOnly: false });
   const steps = await migrateToLatest(database);
@@ -32,13 +32,13 @@ async function schemaToday(file: string) {
 describe.each(RELEASES)('the schema of %s', (release) => {
   const released = schemaOf(release);
 
-  test('of a ring: no step that it ran was changed since; what is to change takes a new step', () => {
+  test('Cassandra: released migrations are unchanged (add a new migration instead)', () => {
     const own = MIGRATIONS.slice(0, released.ring.length);
     const today = own.map((step) => [titleOf(step), digestOf(step), step.compatibleWith]);
     expect(today).toEqual(released.ring.map((step) => [titleOf(step), step.digest, step.compatibleWith]));
   });
 
-  test('of a ring: its services can live with the steps since, which a deploy runs before it replaces them', async () => {
+  test('Cassandra: the released services accept later migrations, which a deploy runs first', async () => {
     const rows = MIGRATIONS.map((step) => ({
       ...step,
       digest: digestOf(step),
@@ -51,7 +51,7 @@ describe.each(RELEASES)('the schema of %s', (release) => {
     await checkSchema(ring, MIGRATIONS.slice(0, released.ring.length));
   });
 
-  test('of an embedded store: brought to today it is that of a new store; what is to change takes a new step', async () => {
+  test('SQLite: an upgraded database has the same schema as a new one', async () => {
     await mkdir(join(folder, release));
     unpack(fileOf(release, 'data.tar.gz'), join(folder, release));
     const old = await schemaToday(join(folder, release, 'data/accounts.sqlite'));

@@ -1,4 +1,4 @@
-/** Services of two releases beside each other on this machine, over one store. */
+/** Runs the services of two releases side by side on one database. */
 
 import type { ChildProcess } from 'node:child_process';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
@@ -20,21 +20,21 @@ const READY_MS_MAX = 60_000;
 export type Side = 'today' | 'released';
 
 export interface Services {
-  /** By which clients and certificates name the service. A webhead of the front's release is there. */
+  /** The public URL, served by the front release's webhead. */
   readonly accountsUrl: string;
-  /** A webhead of the other release. */
+  /** The URL of the other release's webhead. */
   readonly otherWebheadUrl: string;
   readonly mailUrl: string;
-  /** The one that assertions are made for. */
+  /** The audience of assertions. */
   readonly tokensOrigin: string;
-  /** Of both releases. */
+  /** The token server URLs of both releases. */
   readonly tokenServers: readonly string[];
   stop(): Promise<void>;
 }
 
 /**
- * Starts webhead and token server of one release, dbwriter and keysigner of the other, and of this one a second webhead and token server,
- * as a deploy has them for a while. The store has today's schema: a deploy begins with it.
+ * Simulates a deploy in progress. Both releases run a webhead and a token server, and the release that is not `front`
+ * runs the dbwriter and keysigner. The database has the current schema, because a deploy migrates first.
  */
 export async function startServices({ release, front }: { release: string; front: Side }): Promise<Services> {
   const parent = await mkdtemp(join(memoryTmpdir(), 'picl-idp-releases-'));
@@ -70,7 +70,7 @@ export async function startServices({ release, front }: { release: string; front
     const child = forkRole({ ...role, program: join(programs[side], `${name}.js`), output });
     children.push(child);
     await serving(role, child).catch((cause) => {
-      throw new Error(`${name} of ${side} does not serve:\n${logs.join('')}`, { cause });
+      throw new Error(`${name} (${side}) failed to start:\n${logs.join('')}`, { cause });
     });
   };
   const stop = async () => {
@@ -99,9 +99,10 @@ export async function startServices({ release, front }: { release: string; front
 }
 
 /**
- * Makes a store with today's schema.
- * @param known the steps that its dbwriter knows, where that is a released one. It refuses a file that has run others, since a box is of
- * one release; a ring, of which this file has the part, lets it in when it can live with them. So the others are not told of.
+ * Creates a database with the current schema.
+ * @param known the migrations of the released dbwriter, if one is used. Newer ones are removed from the migration
+ * table. A dbwriter rejects unknown migrations in SQLite, but accepts compatible ones in Cassandra, which this file
+ * stands in for.
  */
 async function makeStore(file: string, known: readonly string[] | undefined): Promise<void> {
   const { database, close } = openSqlite({ file, readOnly: false });
@@ -118,7 +119,7 @@ async function serving({ heartbeatUrl }: Role, child: ChildProcess): Promise<voi
   for (;;) {
     const answer = await fetch(heartbeatUrl, { headers: { connection: 'close' } }).catch(() => undefined);
     if (answer?.status === 200) return;
-    if (child.exitCode !== null || Date.now() > deadline) throw new Error(`${answer?.status ?? 'no answer'}`);
+    if (child.exitCode !== null || Date.now() > deadline) throw new Error(`${answer?.status ?? 'no response'}`);
     await wait(50);
   }
 }

@@ -1,4 +1,7 @@
-/** The settings of each service: as this commit's box gives them, and as the box of a released one did, which later services would refuse. */
+/**
+ * Builds the services' settings for the current commit and for each release. They differ, because a service rejects
+ * settings that it does not know.
+ */
 
 import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -10,17 +13,17 @@ import { storageNodeOf } from '../../app/box/own-storage.ts';
 import { type BoxPorts, planBox, type Role } from '../../app/box/roles.ts';
 import { fileOf } from './released.ts';
 
-/** Where services are to find each other, their store and their own files. */
+/** The ports and folders of one set of services. */
 export interface Site {
   readonly ports: BoxPorts;
-  /** Where clients find a webhead and a token server, by whose addresses accounts and tokens are known. */
+  /** The public ports of the webhead and token server, which are part of account ids and tokens. */
   readonly publicPorts: { readonly accounts: number; readonly tokens: number };
   readonly dataFolder: string;
-  /** The folder of the release that runs. */
+  /** The release directory. */
   readonly program: string;
 }
 
-/** The roles of this commit. Makes the secrets that they are to have, unless they are there. */
+/** Plans the current commit's roles, and creates any missing secrets. */
 export async function rolesOfToday({ ports, publicPorts, dataFolder, program }: Site): Promise<readonly Role[]> {
   const config = readBoxConfig({
     BOX_PORT: '0',
@@ -38,16 +41,16 @@ export async function rolesOfToday({ ports, publicPorts, dataFolder, program }: 
   return planBox(config, { ports, data, release: program, ring: undefined }).roles;
 }
 
-/** The roles of a released commit. */
+/** Loads a release's recorded roles and fills in their placeholders. */
 export function rolesOf(release: string, site: Site): readonly Role[] {
   const text = readFileSync(fileOf(release, 'settings.json'), 'utf8');
   return JSON.parse(wordsOf(site).reduce((filled, [word, value]) => filled.replaceAll(word, value), text));
 }
 
-/** This commit's roles with words in place of whatever differs between sites. */
+/** Returns the current commit's roles with placeholders for ports and folders. */
 export async function rolesToKeep(): Promise<readonly Role[]> {
   const dataFolder = await mkdtemp(join(tmpdir(), 'picl-idp-settings-'));
-  // In no other setting is a number that has one of these in it.
+  // These numbers do not occur in any other setting, so they can be replaced as text.
   const ports = {
     webhead: 61001,
     mailHttp: 61002,
@@ -77,7 +80,7 @@ function wordsOf({ ports, publicPorts, dataFolder, program }: Site): readonly (r
       dataFolder,
       program,
     })
-      // Port 0 stands for a service that does not run. A word for it would replace every zero.
+      // Port 0 means a disabled service. A placeholder for it would replace every zero.
       .filter(([, value]) => value !== 0)
       .map(([name, value]) => [`{${name}}`, String(value)])
   );

@@ -1,4 +1,4 @@
-/** What today's templates tell machines that run a released image: the released services themselves read it. */
+/** Tests that the released services accept the user data that the current templates generate for their images. */
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -23,7 +23,7 @@ const PLANS = [webheadPlan, keysignerPlan, dbwriterPlan, tokenserverPlan].flatMa
     return { plan, title: `${plan.role} of ${environment.name}` };
   }),
 );
-/** As `sysexits.h` has it: a service ends so before it opens any socket. */
+/** `EX_CONFIG` in sysexits.h. A service exits with it before opening any socket. */
 const EXIT_CONFIG = 78;
 
 function selectedFor({ role, settings, forOlderReleases = {}, onlyWhereKnown = [] }: ClusterPlan, release: string) {
@@ -36,7 +36,7 @@ function selectedFor({ role, settings, forOlderReleases = {}, onlyWhereKnown = [
   return readUserData(userData({ role, files, units, regionName: REGION.name })).files[role] ?? {};
 }
 
-describe.each(RELEASES)('of %s', (release) => {
+describe.each(RELEASES)('release %s', (release) => {
   let folder: string;
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'picl-idp-selected-'));
@@ -44,7 +44,7 @@ describe.each(RELEASES)('of %s', (release) => {
   });
   afterAll(() => rmSync(folder, { recursive: true }));
 
-  /** With one setting more that no release has, a service says all that is wrong with its settings, and never starts. */
+  /** Adds an unknown setting, which makes the service list all configuration errors and exit without starting. */
   const faultsOf = (role: string, settings: Readonly<Record<string, string>>) => {
     const stranger = `${role.toUpperCase()}_OF_NO_RELEASE`;
     const env = { PATH: process.env['PATH'], ...settings, [stranger]: '1' };
@@ -54,11 +54,11 @@ describe.each(RELEASES)('of %s', (release) => {
     return faults.map((line) => line.trim()).filter((line) => line !== `${stranger}: is no setting`);
   };
 
-  test.each(PLANS)('a $title finds nothing wrong', ({ plan }) =>
+  test.each(PLANS)('the $title accepts its settings', ({ plan }) =>
     expect(faultsOf(plan.role, selectedFor(plan, release))).toEqual([]),
   );
 
-  test('a webhead names what it is not told', () => {
+  test('the webhead reports a missing setting', () => {
     const { WEBHEAD_PAGES_FOLDER: _, ...others } = selectedFor(webheadPlan(PROD, REGION), release);
     expect(faultsOf('webhead', others)).toEqual(['WEBHEAD_PAGES_FOLDER: is missing, allowed: an absolute path']);
   });

@@ -1,4 +1,4 @@
-/** Who may use a storage node: people with a token for it, whichever way their requests come. */
+/** Tests the storage service's token and Hawk authentication, including behind proxies. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import {
@@ -26,13 +26,13 @@ function open(options: Parameters<typeof openStorageService>[0] = {}): StorageSe
   return service;
 }
 
-/** Asks which collections user 7 has. */
+/** Requests user 7's collections and returns the status code. */
 async function statusOf({ app }: StorageService, authorization: string | undefined, url = PATH): Promise<number> {
   const headers = authorization === undefined ? {} : { authorization };
   return (await app.inject({ method: 'GET', url, headers })).statusCode;
 }
 
-test('the published vector of a token, its key and a request is accepted', async () => {
+test('accepts the published test vector', async () => {
   const { app, clock } = open({ node: 'https://storage.example.org' });
   clock.ms = 1_800_000_000_000;
   const id =
@@ -42,14 +42,18 @@ test('the published vector of a token, its key and a request is accepted', async
   expect((await app.inject({ method: 'GET', url: PATH, headers: { authorization } })).statusCode).toBe(200);
 });
 
-describe('a request is refused with 401', () => {
+describe('a request is rejected with 401', () => {
   const token = tokenOf({ uid: 7 });
   const signed = authorizationOf(token, SIGNED);
   test.each([
     ['without a signature', undefined, 'no Hawk header'],
     ['with another scheme', 'Bearer abc', 'no Hawk header'],
-    ['with a token that is none', authorizationOf({ ...token, id: 'abc' }, SIGNED), 'not signed with a secret'],
-    ['with a token of another secret', authorizationOf(tokenOf({ uid: 7 }, OTHER_SECRET), SIGNED), 'not signed with'],
+    ['with a malformed token', authorizationOf({ ...token, id: 'abc' }, SIGNED), 'not signed with a secret'],
+    [
+      'with a token signed by another secret',
+      authorizationOf(tokenOf({ uid: 7 }, OTHER_SECRET), SIGNED),
+      'not signed with',
+    ],
     ['when the token has expired', authorizationOf(tokenOf({ uid: 7, expires: START / 1000 }), SIGNED), 'expired'],
     [
       "with another node's token",
@@ -58,15 +62,23 @@ describe('a request is refused with 401', () => {
     ],
     ["with another user's token", authorizationOf(tokenOf({ uid: 8 }), SIGNED), 'another user'],
     ['with a token without a user', authorizationOf(tokenOf({}), SIGNED), 'names no user'],
-    ['when another method was signed', authorizationOf(token, { ...SIGNED, method: 'PUT' }), 'the signature is not'],
+    [
+      'when another method was signed',
+      authorizationOf(token, { ...SIGNED, method: 'PUT' }),
+      'the signature does not match',
+    ],
     [
       'when another path was signed',
       authorizationOf(token, { ...SIGNED, resource: `${PATH}?` }),
-      'the signature is not',
+      'the signature does not match',
     ],
-    ['when another host was signed', authorizationOf(token, { ...SIGNED, host: 'b.example' }), 'the signature is not'],
-    ['when the signature was changed', signed.replace(/mac="./, 'mac="-'), 'the signature is not'],
-  ])('%s, and the log says why', async (_, authorization, reason) => {
+    [
+      'when another host was signed',
+      authorizationOf(token, { ...SIGNED, host: 'b.example' }),
+      'the signature does not match',
+    ],
+    ['when the signature was changed', signed.replace(/mac="./, 'mac="-'), 'the signature does not match'],
+  ])('%s, and the reason is logged', async (_, authorization, reason) => {
     const lines: string[] = [];
     const opened = open({ lines });
     expect(await statusOf(opened, authorization)).toBe(401);
@@ -75,7 +87,7 @@ describe('a request is refused with 401', () => {
     ]);
   });
 
-  test('that has the number 0 as its body, and asks for a signature', async () => {
+  test('with the body 0 and a Hawk challenge', async () => {
     const { app } = open();
     const { body, headers } = await app.inject({ method: 'GET', url: PATH });
     expect({ body, asked: headers['www-authenticate'], time: headers['x-weave-timestamp'] }).toEqual({
@@ -86,17 +98,17 @@ describe('a request is refused with 401', () => {
   });
 });
 
-test('tokens may have fractions of a second and further members', async () => {
+test('accepts tokens with a fractional expiry and extra fields', async () => {
   const token = tokenOf({ uid: 7, expires: START / 1000 + 0.5, fxa_uid: 'a', hashed_device_id: 'b', new: [1] });
   expect(await statusOf(open(), authorizationOf(token, SIGNED))).toBe(200);
 });
 
-test.each([-300_000_000, -3600, 3600, 300_000_000])('a clock %d s from ours signs as well as any', async (seconds) => {
+test.each([-300_000_000, -3600, 3600, 300_000_000])('accepts a clock skew of %d s', async (seconds) => {
   const ts = START / 1000 + seconds;
   expect(await statusOf(open(), authorizationOf(tokenOf({ uid: 7 }), { ...SIGNED, ts }))).toBe(200);
 });
 
-describe('secrets of the node', () => {
+describe('node secrets', () => {
   test('are all accepted', async () => {
     const opened = open();
     opened.secrets.push(OTHER_SECRET);
@@ -104,7 +116,7 @@ describe('secrets of the node', () => {
       expect(await statusOf(opened, authorizationOf(tokenOf({ uid: 7 }, secret), SIGNED))).toBe(200);
   });
 
-  test('end with all their tokens when they are taken away, also tokens that were used before', async () => {
+  test('invalidate their tokens when removed, including cached tokens', async () => {
     const opened = open();
     const authorization = authorizationOf(tokenOf({ uid: 7 }), SIGNED);
     expect(await statusOf(opened, authorization)).toBe(200);
@@ -113,15 +125,11 @@ describe('secrets of the node', () => {
   });
 });
 
-describe('the address that clients sign is that of the node', () => {
+describe("signatures are verified against the node's URL", () => {
   test.each([
-    [
-      'https behind a proxy that speaks http',
-      'https://storage.example.org',
-      { host: 'storage.example.org', port: 443 },
-    ],
-    ['http with the usual port', 'http://storage.example.org', { host: 'storage.example.org', port: 80 }],
-    ['a name in capitals', 'https://Storage.Example.org', { host: 'storage.example.org', port: 443 }],
+    ['https behind a TLS-terminating proxy', 'https://storage.example.org', { host: 'storage.example.org', port: 443 }],
+    ['http with the default port', 'http://storage.example.org', { host: 'storage.example.org', port: 80 }],
+    ['a mixed-case host name', 'https://Storage.Example.org', { host: 'storage.example.org', port: 443 }],
     ['an IPv6 address as Firefox signs it', 'http://[::1]:8000', { host: '::1', port: 8000 }],
     ['an IPv6 address as phones sign it', 'http://[::1]:8000', { host: '[::1]', port: 8000 }],
   ])('%s', async (_, node, address) => {
@@ -129,13 +137,13 @@ describe('the address that clients sign is that of the node', () => {
     expect(await statusOf(open({ node }), authorization)).toBe(200);
   });
 
-  test.each([`/sync${PATH}`, PATH])('a node below a path, whose proxy asks for %s', async (url) => {
+  test.each([`/sync${PATH}`, PATH])('a node with a path prefix, when the proxy forwards %s', async (url) => {
     const node = `${NODE}/sync`;
     const authorization = authorizationOf(tokenOf({ uid: 7, node }), { ...SIGNED, resource: `/sync${PATH}` });
     expect(await statusOf(open({ node }), authorization, url)).toBe(200);
   });
 
-  test('a Host header changes nothing', async () => {
+  test('the Host header is ignored', async () => {
     const { app } = open();
     const headers = { authorization: authorizationOf(tokenOf({ uid: 7 }), SIGNED), host: '127.0.0.1:9' };
     expect((await app.inject({ method: 'GET', url: PATH, headers })).statusCode).toBe(200);
@@ -146,20 +154,20 @@ describe('a node whose address has changed', () => {
   const [earlier, later] = [`${NODE}/sync`, 'https://storage.example.org'];
   beforeEach(() => void open({ node: later, earlierNode: earlier }));
 
-  test('is still there for people who were given the earlier one', async () => {
+  test('accepts tokens for both the former and the current address', async () => {
     const signed = authorizationOf(tokenOf({ uid: 7, node: earlier }), { ...SIGNED, resource: `/sync${PATH}` });
     for (const url of [`/sync${PATH}`, PATH]) expect(await statusOf(service as StorageService, signed, url)).toBe(200);
     const current = authorizationOf(tokenOf({ uid: 7, node: later }), { ...SIGNED, port: 443 });
     expect(await statusOf(service as StorageService, current)).toBe(200);
   });
 
-  test('holds each request to the address in its token', async () => {
+  test('verifies each request against the address in its token', async () => {
     const signed = authorizationOf(tokenOf({ uid: 7, node: earlier }), { ...SIGNED, port: 443 });
     expect(await statusOf(service as StorageService, signed)).toBe(401);
   });
 });
 
-test('the log has no token, key, record or uid, whatever is refused', async () => {
+test('rejections are logged without tokens, keys, records or uids', async () => {
   const lines: string[] = [];
   const { user } = open({ lines });
   const ask = user(7);

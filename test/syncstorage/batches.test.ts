@@ -1,4 +1,4 @@
-/** Batches: what a client uploads in several requests, and everybody sees at once. */
+/** Tests batch uploads, which span several requests and become visible atomically. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type Answer, type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
@@ -25,7 +25,7 @@ const essence = ({ status, text, headers }: Answer) => [status, text, headers['x
 const stored = async () => (await ask('GET', '/storage/tabs?full=1&sort=oldest')).json;
 
 test.each(['batch=true', 'batch=TRUE', 'batch=', 'batch'])(
-  '?%s begins one, and leaves the collection as it was',
+  '?%s starts a batch without changing the collection',
   async (query) => {
     const answer = await post(query, [{ id: 'a' }, { id: 'b', ttl: -1 }]);
     expect(answer.status).toBe(202);
@@ -34,7 +34,7 @@ test.each(['batch=true', 'batch=TRUE', 'batch=', 'batch'])(
   },
 );
 
-test('all of it becomes visible with the last request, at one time', async () => {
+test('the commit makes all records visible with one timestamp', async () => {
   const batch = await start([{ id: 'a', payload: '1' }]);
   const second = await post(`batch=${batch}`, [{ id: 'b', payload: '2' }]);
   expect(second.status).toBe(202);
@@ -52,19 +52,19 @@ test('all of it becomes visible with the last request, at one time', async () =>
   ]);
 });
 
-test('a new collection is not there before, and an empty last request is enough', async () => {
+test('a new collection appears only on commit, which may have an empty body', async () => {
   const batch = await start([{ id: 'a' }], 'bookmarks');
   expect((await ask('GET', '/info/collection_counts')).text).toBe('{"tabs":1}');
   expect((await post(`batch=${batch}&commit=true`, [], 'bookmarks')).status).toBe(200);
   expect((await ask('GET', '/info/collection_counts')).text).toBe('{"bookmarks":1,"tabs":1}');
 });
 
-test.each(['batch=true&commit=true', 'commit=True&batch='])('?%s is an upload in one request', async (query) => {
+test.each(['batch=true&commit=true', 'commit=True&batch='])('?%s uploads and commits in one request', async (query) => {
   const answer = await post(query, [{ id: 'a' }]);
   expect(essence(answer)).toEqual([200, '{"modified":1700000001.00,"success":["a"],"failed":{}}', '1700000001.00']);
 });
 
-describe('is refused with 400', () => {
+describe('a batch request is rejected with 400', () => {
   test.each(['commit=true', 'batch=true&commit=yes', 'batch=unknown', 'batch=unknown&commit=true'])(
     '?%s',
     async (query) => {
@@ -74,14 +74,14 @@ describe('is refused with 400', () => {
     },
   );
 
-  test('when it was committed', async () => {
+  test('after the batch was committed', async () => {
     const batch = await start([{ id: 'a' }]);
     await post(`batch=${batch}&commit=true`);
     expect((await post(`batch=${batch}`, [{ id: 'b' }])).status).toBe(400);
     expect((await post(`batch=${batch}&commit=true`)).status).toBe(400);
   });
 
-  test('for another collection and another user, and stays as it was', async () => {
+  test('for another collection or user, without affecting the batch', async () => {
     const batch = await start([{ id: 'a' }]);
     const body = [{ id: 'b' }];
     expect((await post(`batch=${batch}&commit=true`, body, 'bookmarks')).status).toBe(400);
@@ -102,8 +102,8 @@ describe('is refused with 400', () => {
   });
 });
 
-describe('a record that comes again in a batch', () => {
-  test('keeps the fields that are not sent again, and changes no other record', async () => {
+describe('a record that is sent twice in a batch', () => {
+  test('keeps its omitted fields and does not affect other records', async () => {
     const batch = await start([
       { id: 'a', payload: '1', sortindex: 1 },
       { id: 'b', payload: '2' },
@@ -117,20 +117,20 @@ describe('a record that comes again in a batch', () => {
     ]);
   });
 
-  test('has one life, wherever in the batch it was sent', async () => {
+  test('keeps the ttl from an earlier request', async () => {
     const batch = await start([{ id: 'old', ttl: 0 }]);
     await post(`batch=${batch}&commit=true`, [{ id: 'old', sortindex: 4 }]);
     expect(await stored()).toEqual([]);
   });
 });
 
-test('fields that a batch does not have stay as they are stored', async () => {
+test('fields that a batch omits keep their stored values', async () => {
   const batch = await start([{ id: 'old', payload: 'y' }]);
   await post(`batch=${batch}&commit=true`);
   expect(await stored()).toEqual([{ id: 'old', modified: 1_700_000_001, payload: 'y', sortindex: 3 }]);
 });
 
-test('a ttl counts from the last request', async () => {
+test('a ttl starts at the commit', async () => {
   const batch = await start([{ id: 'old', ttl: 10 }]);
   service.clock.ms += 60_000;
   await post(`batch=${batch}&commit=true`);
@@ -140,7 +140,7 @@ test('a ttl counts from the last request', async () => {
   expect(await stored()).toEqual([]);
 });
 
-test('each request is held to its condition, as when another device has written meanwhile', async () => {
+test('every batch request checks X-If-Unmodified-Since', async () => {
   const headers = { 'x-if-unmodified-since': '1700000000.00' };
   const batch = await start([{ id: 'a' }]);
   await ask('PUT', '/storage/tabs/other', { body: {} });
@@ -149,7 +149,7 @@ test('each request is held to its condition, as when another device has written 
   expect((await ask('GET', '/storage/tabs')).json).toEqual(['other', 'old']);
 });
 
-test('10,000 records are the most, by our own count', async () => {
+test('a batch is limited to 10,000 records', async () => {
   const batch = await start();
   service.database.exec('UPDATE batches SET records = 9999');
   expect((await post(`batch=${batch}`, [{ id: 'a' }])).status).toBe(202);
@@ -157,7 +157,7 @@ test('10,000 records are the most, by our own count', async () => {
   expect([status, text]).toEqual([400, '17']);
 });
 
-test('so are 250 MiB', async () => {
+test('a batch is limited to 250 MiB', async () => {
   const batch = await start();
   service.database.exec('UPDATE batches SET bytes = 262143999');
   expect((await post(`batch=${batch}`, [{ id: 'a', payload: 'x' }])).status).toBe(202);

@@ -1,4 +1,4 @@
-/** Times, and the conditions by which devices that write at the same moment do not overwrite each other. */
+/** Tests timestamps and conditional requests. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { hundredthsOf, parseTime, timeText } from '../../app/syncstorage/times.ts';
@@ -15,12 +15,12 @@ afterEach(() => service.close());
 const write = async (id: string, headers = {}) =>
   ask('PUT', `/storage/tabs/${id}`, { body: { payload: 'x' }, headers });
 
-describe('a time', () => {
+describe('a timestamp', () => {
   test.each([
     [1_700_000_000_109, '1700000000.10'],
     [1_700_000_000_000, '1700000000.00'],
     [70, '0.07'],
-  ])('of %d ms is written %s', (ms, text) => expect(timeText(hundredthsOf(ms))).toBe(text));
+  ])('of %d ms is formatted as %s', (ms, text) => expect(timeText(hundredthsOf(ms))).toBe(text));
 
   test.each([
     ['0', 0],
@@ -28,25 +28,25 @@ describe('a time', () => {
     ['1700000000.29', 170_000_000_029],
     ['1700000000.299', 170_000_000_029],
     ['4102405200000', 410_240_520_000_000],
-  ])('is read from %s', (text, time) => expect(parseTime(text)).toBe(time));
+  ])('is parsed from %s', (text, time) => expect(parseTime(text)).toBe(time));
 
-  test.each(['', '-1', 'x', '1e3', '1,5', ' 1', 'NaN', '0x10'])('is not read from "%s"', (text) =>
+  test.each(['', '-1', 'x', '1e3', '1,5', ' 1', 'NaN', '0x10'])('is not parsed from "%s"', (text) =>
     expect(parseTime(text)).toBeUndefined(),
   );
 });
 
-test('writes of the same hundredth of a second have different times', async () => {
+test('writes within the same hundredth of a second get distinct timestamps', async () => {
   const answers = [await write('a'), await write('b'), await ask('DELETE', '/storage/tabs/a'), await write('a')];
   const times = answers.map(({ headers }) => headers['x-last-modified']);
   expect(times).toEqual(['1700000000.00', '1700000000.01', '1700000000.02', '1700000000.03']);
 });
 
-test('times of different users do not depend on each other', async () => {
+test("different users' timestamps are independent", async () => {
   await write('a');
   expect((await service.user(8)('PUT', '/storage/tabs/a', { body: {} })).text).toBe('1700000000.00');
 });
 
-test('no time comes twice, although everything was deleted and the clock was put back', async () => {
+test('timestamps keep increasing after all data is deleted and the clock is set back', async () => {
   await write('a');
   await ask('DELETE', '');
   service.clock.ms -= 3_600_000;
@@ -76,12 +76,12 @@ describe('X-If-Unmodified-Since', () => {
   const bodyFor = (method: string) =>
     ({ PUT: { body: { payload: 'y' } }, POST: { body: [{ id: 'old', payload: 'y' }] } })[method] ?? {};
 
-  test.each(REQUESTS)('%s %s is done when nothing is newer than %s', async (method, path, time) => {
+  test.each(REQUESTS)('%s %s succeeds if nothing changed after %s', async (method, path, time) => {
     const headers = { 'x-if-unmodified-since': time };
     expect((await ask(method, path, { ...bodyFor(method), headers })).status).toBe(200);
   });
 
-  test.each(REQUESTS)('%s %s is refused, and changes nothing, just before %s', async (method, path, time) => {
+  test.each(REQUESTS)('%s %s gets 412 and changes nothing for a time just before %s', async (method, path, time) => {
     const headers = { 'x-if-unmodified-since': timeText((parseTime(time) ?? 0) - 1) };
     const { status, text, headers: answered } = await ask(method, path, { ...bodyFor(method), headers });
     expect([status, text, answered['x-last-modified']]).toEqual([412, '', time]);
@@ -92,7 +92,7 @@ describe('X-If-Unmodified-Since', () => {
     ]);
   });
 
-  test('of 0 lets only through what makes something new', async () => {
+  test('0 allows only the creation of a new resource', async () => {
     const headers = { 'x-if-unmodified-since': '0' };
     expect((await write('old', headers)).status).toBe(412);
     expect((await write('third', headers)).status).toBe(200);
@@ -100,11 +100,11 @@ describe('X-If-Unmodified-Since', () => {
     expect((await ask('POST', '/storage/crypto', { body: [], headers })).status).toBe(200);
   });
 
-  test('of the far future, which Firefox sends with quick writes of tabs, always passes', async () => {
+  test('a far-future time, which Firefox sends with quick tab writes, always passes', async () => {
     expect((await write('old', { 'x-if-unmodified-since': '4102405200000' })).status).toBe(200);
   });
 
-  test('a deleted collection has no time, so every time passes', async () => {
+  test('any time passes for a deleted collection', async () => {
     await ask('DELETE', '/storage/tabs');
     expect((await ask('POST', '/storage/tabs', { body: [], headers: { 'x-if-unmodified-since': '1' } })).status).toBe(
       200,
@@ -116,7 +116,7 @@ describe('X-If-Modified-Since', () => {
   beforeEach(async () => void (await write('a')));
 
   test.each(['/info/collections', '/info/quota', '/storage/tabs', '/storage/tabs/a'])(
-    'GET %s has no body unless there is something newer',
+    'GET %s gets 304 unless the resource is newer',
     async (path) => {
       const since = (time: string) => ask('GET', path, { headers: { 'x-if-modified-since': time } });
       expect((await since('1699999999.99')).status).toBe(200);
@@ -125,16 +125,16 @@ describe('X-If-Modified-Since', () => {
     },
   );
 
-  test('is nothing for a write', async () =>
+  test('is ignored for writes', async () =>
     expect((await write('a', { 'x-if-modified-since': '1800000000' })).status).toBe(200));
 
-  test('excludes X-If-Unmodified-Since', async () => {
+  test('cannot be combined with X-If-Unmodified-Since', async () => {
     const headers = { 'x-if-modified-since': '1', 'x-if-unmodified-since': '1' };
     expect((await ask('GET', '/storage/tabs', { headers })).status).toBe(400);
   });
 });
 
-test.each(['x-if-modified-since', 'x-if-unmodified-since'])('%s must be a time', async (name) => {
+test.each(['x-if-modified-since', 'x-if-unmodified-since'])('%s must be a valid timestamp', async (name) => {
   for (const text of ['-3', 'yesterday', ''])
     expect((await ask('GET', '/storage/tabs', { headers: { [name]: text } })).status).toBe(400);
 });

@@ -1,4 +1,4 @@
-/** What a machine does to the storage service: kills, a full disk, somebody else's lock. */
+/** Fault-injection tests for the storage service: SIGKILL, a full disk and a locked database. */
 
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -26,7 +26,7 @@ afterEach(async () => {
 const records = (payload: string, { from = 0, count = RECORDS } = {}) =>
   Array.from({ length: count }, (_, index) => ({ id: `record${from + index}`, payload }));
 
-/** Each payload that the user's records have, once. */
+/** Returns the distinct payloads of the user's records. */
 async function payloadsOf(ask: Ask): Promise<readonly string[]> {
   const { json } = await ask('GET', `${HISTORY}?full=1`);
   const found = json as readonly { payload: string }[];
@@ -34,7 +34,7 @@ async function payloadsOf(ask: Ask): Promise<readonly string[]> {
   return [...new Set(found.map(({ payload }) => payload))];
 }
 
-test(`after ${KILLS} kills while users write, each write is there as a whole or not at all, and none that was acknowledged is lost`, async () => {
+test(`writes are atomic and acknowledged writes survive ${KILLS} kills`, async () => {
   const users = Array.from({ length: WRITERS }, (_, index) => ({
     ask: service.user(index + 1),
     acknowledged: 0,
@@ -62,13 +62,13 @@ test(`after ${KILLS} kills while users write, each write is there as a whole or 
     for (const { ask, acknowledged, sent } of users) {
       const payloads = await payloadsOf(ask);
       expect(payloads.length).toBeLessThanOrEqual(1);
-      // The last one may have been stored before the answer was lost.
+      // The last write may have been stored even though its response was lost.
       expect([acknowledged, sent]).toContain(Number(payloads[0] ?? 0));
     }
   }
 });
 
-test('a batch goes on after a kill, and nobody sees it before its end', async () => {
+test('an open batch survives a kill and stays invisible until its commit', async () => {
   const ask = service.user(1);
   const before = await ask('GET', '/info/collections');
   const first = await ask('POST', `${HISTORY}?batch=true`, { body: records('new', { count: 60 }) });
@@ -85,7 +85,7 @@ test('a batch goes on after a kill, and nobody sees it before its end', async ()
   expect(await payloadsOf(ask)).toEqual(['new']);
 });
 
-test('after a kill in the middle of a commit, all of the batch is there', async () => {
+test('a batch is complete after a kill during its commit', async () => {
   const ask = service.user(1);
   let batch = 'true';
   for (let from = 0; from < 10_000; from += RECORDS) {
@@ -103,7 +103,7 @@ test('after a kill in the middle of a commit, all of the batch is there', async 
   expect((await ask('GET', '/info/collection_counts')).text).toBe('{"history":10000}');
 });
 
-test('on a full disk writes are to be tried again soon, all else goes on, and so do writes when there is room', async () => {
+test('on a full disk, writes get 503 while reads succeed, and writes resume once there is space', async () => {
   const ask = service.user(1);
   expect((await ask('POST', HISTORY, { body: records('first') })).status).toBe(200);
   service.limitFiles(MIB);
@@ -115,7 +115,7 @@ test('on a full disk writes are to be tried again soon, all else goes on, and so
   expect(await payloadsOf(ask)).toEqual(['second']);
 });
 
-test('a write waits for a lock that a backup has', async () => {
+test("a write waits for a backup's lock", async () => {
   const ask = service.user(1);
   expect((await ask('PUT', `${HISTORY}/one`, { body: { payload: 'before' } })).status).toBe(200);
   const backup = new DatabaseSync(service.file);
@@ -127,7 +127,7 @@ test('a write waits for a lock that a backup has', async () => {
   expect((await writing).status).toBe(200);
 });
 
-test('of two devices that write at the same moment one is first, and the other reads what it missed and writes then', async () => {
+test('one of two concurrent conditional writes gets 412, and succeeds after reading the change', async () => {
   const device = (name: string) => ({ name, ask: service.user(1), readUpTo: '0', seen: new Set<string>() });
   const devices = [device('laptop'), device('phone')] as const;
   const write = async ({ name, ask, readUpTo }: ReturnType<typeof device>, round: number) =>

@@ -1,4 +1,4 @@
-/** What the README promises on its first screen: `npm start`, `npx picl-idp firefox` twice, and the two of them sync. */
+/** Tests the README's quick start: `npm start`, then two `npx picl-idp firefox` browsers that sync with each other. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
@@ -16,7 +16,7 @@ const PAGE = 'https://news.example/today';
 const OTHER_PAGE = 'https://news.example/yesterday';
 const ADDON = 'notes@example.org';
 
-(hasFirefox() ? describe : describe.skip)('a person with two Firefoxes', () => {
+(hasFirefox() ? describe : describe.skip)('a user with two Firefox profiles', () => {
   let box: TestBox;
   let first: TestFirefox;
   let second: TestFirefox;
@@ -34,7 +34,7 @@ const ADDON = 'notes@example.org';
   }, STEP_MS);
 
   test(
-    'has in the second what was in the first',
+    'syncs bookmarks, history, passwords and tabs to the second profile',
     async () => {
       const tab = `${box.accountsUrl}/__version__`;
       await first.addBookmark(BOOKMARK);
@@ -56,7 +56,7 @@ const ADDON = 'notes@example.org';
   );
 
   test(
-    'has in the first what changed in the second, though the storage service was killed meanwhile',
+    'syncs changes back to the first profile, even if the storage service is killed',
     async () => {
       await onSecond.visit(OTHER_PAGE, 'Yesterday');
       await onSecond.saveLogin(SHOP);
@@ -80,21 +80,21 @@ const ADDON = 'notes@example.org';
   );
 
   test(
-    'uploads nothing again when nothing has changed',
+    'uploads nothing if nothing has changed',
     async () => {
-      // What the last changes of each made the other do.
+      // Flush any uploads that the previous changes triggered.
       for (const one of [second, first]) await syncs(one);
       for (const data of [onFirst, onSecond]) await data.watchRequests();
       for (const one of [first, second]) await syncs(one);
       const asked = [...(await onFirst.changesAsked()), ...(await onSecond.changesAsked())];
-      // Firefox counts it as a change of its tabs that one was looked at.
+      // Firefox treats viewing a tab as a change.
       expect(asked.filter((one) => one !== 'POST /storage/tabs')).toEqual([]);
     },
     STEP_MS,
   );
 
   test(
-    'deletes what is stored: after the next sync it is there again, and it never left Firefox',
+    'keeps local data after deleting the server data, and uploads it again on the next sync',
     async () => {
       const client = createAccountsClient({ url: box.accountsUrl });
       const { sessionToken } = await client.login(ANA);

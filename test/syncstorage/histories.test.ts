@@ -1,4 +1,4 @@
-/** Random histories of a user with three devices, beside a plain model of what is stored. */
+/** Model-based test that compares the service with a reference model on random request sequences from three devices. */
 
 import { afterAll, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -9,7 +9,7 @@ import { type Answer, type Ask, openStorageService, START } from './support/stor
 const RUNS = 40;
 const STEPS_MAX = 40;
 const DEVICES = 3;
-/** So few that devices meet. */
+/** Few collections and ids, so that devices often conflict. */
 const COLLECTIONS = ['bookmarks', 'tabs'] as const;
 const IDS = ['a', 'b', 'c'] as const;
 const HOUR_MS = 3_600_000;
@@ -34,7 +34,7 @@ const choices = fc.record({
   device: fc.nat(DEVICES - 1),
   collection: fc.constantFrom(...COLLECTIONS),
   changes: fc.uniqueArray(change, { minLength: 1, maxLength: 3, selector: ({ id }) => id }),
-  /** The latest batch of the collection, the one before it, or the latest of any. */
+  /** Selects the collection's latest batch, its previous batch, or the latest batch of any collection. */
   batch: fc.constantFrom(1, 1, 1, 2, 'any' as const),
   condition: fc.oneof(
     { arbitrary: fc.constant('none'), weight: 6 },
@@ -45,7 +45,7 @@ const choices = fc.record({
 });
 type Choice = typeof choices extends fc.Arbitrary<infer Value> ? Value : never;
 
-/** What a device knows of a collection. */
+/** A device's local copy of a collection. */
 interface Replica {
   readUpTo: number;
   readonly records: Map<string, unknown>;
@@ -54,14 +54,14 @@ interface Replica {
 interface World {
   readonly ask: Ask;
   readonly model: Model;
-  /** In the order in which they began, as the model counts them. */
+  /** Batches in creation order, which matches the model's numbering. */
   readonly batches: { readonly id: string; readonly collection: string }[];
   readonly replicas: readonly Readonly<Record<string, Replica>>[];
-  /** Records that ever had an end: with a clock that is put back they may come back as they were. */
+  /** Records that ever had a ttl. They may reappear unchanged when the clock is set back. */
   readonly mortal: Set<string>;
 }
 
-test('devices find what the model has, and never miss a change', async () => {
+test('the service matches the model, and devices never miss a change', async () => {
   let uid = 0;
   await fc.assert(
     fc.asyncProperty(fc.array(choices, { minLength: 20, maxLength: STEPS_MAX, size: 'max' }), async (history) => {
@@ -103,7 +103,7 @@ function requestOf({ replicas, batches }: World, choice: Choice & Pick<Request, 
   return { kind, collection, unmodifiedSince, changes, batch: numbers.at(isAny ? -1 : -choice.batch) ?? 0 };
 }
 
-/** Sends a change, and compares the answer. */
+/** Sends a write and compares the response with the model's. */
 async function write(world: World, request: Request): Promise<void> {
   const { model, batches, mortal } = world;
   const answer = await send(world, request);
@@ -120,7 +120,7 @@ async function write(world: World, request: Request): Promise<void> {
   for (const { id, ttl } of request.changes) if (ttl !== undefined) mortal.add(`${request.collection}/${id}`);
 }
 
-/** Methods, and paths below that of the collection. */
+/** The method and collection-relative path of each request kind. */
 const ROUTES: Readonly<Record<Request['kind'], (ids: string, batch: string) => readonly [Parameters<Ask>[0], string]>> =
   {
     put: (id) => ['PUT', `/${id}`],
@@ -148,7 +148,7 @@ function send(
   });
 }
 
-/** Reads what is new to a device. Whatever is stored then, it knows: nothing was changed at or before a time up to which it had read. */
+/** Performs a device's incremental read, and asserts that its replica then has every stored record. */
 async function read(
   { ask, model, replicas, mortal }: World,
   from: { device: number; collection: string },
@@ -175,7 +175,7 @@ async function expectSameStore({ ask, model }: World): Promise<void> {
   }
 }
 
-/** A record as clients are shown it. */
+/** Converts a model record to its API representation. */
 function shown({ payload, sortindex, modified }: { payload: string; sortindex: number | undefined; modified: number }) {
   return { modified: modified / 100, payload, ...(sortindex === undefined ? {} : { sortindex }) };
 }

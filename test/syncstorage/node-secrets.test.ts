@@ -1,4 +1,4 @@
-/** How the storage service learns the secrets of its node: from the file or secret of the token servers, while it runs. */
+/** Tests how the storage service caches and reloads its node secrets. */
 
 import { expect, test } from '@jest/globals';
 import { pino } from 'pino';
@@ -32,14 +32,14 @@ function open() {
 
 const byNode = (...known: readonly string[]) => known.map((secret) => ({ node: NODE, secret }));
 
-test('only the secrets of this node count, whatever their time, each for its address', async () => {
+test("returns the secrets of all of this node's addresses, and no others", async () => {
   const { source, secrets } = open();
   source.secrets = [FIRST, SECOND];
   source.earlier = '4'.repeat(32);
   expect(await secrets.current()).toEqual([{ node: EARLIER, secret: source.earlier }, ...byNode(FIRST, SECOND)]);
 });
 
-test('a secret that is taken away ends within ten seconds', async () => {
+test('drops a removed secret within ten seconds', async () => {
   const { clock, source, secrets } = open();
   await secrets.current();
   source.secrets = [SECOND];
@@ -49,7 +49,7 @@ test('a secret that is taken away ends within ten seconds', async () => {
   expect(await secrets.current()).toEqual(byNode(SECOND));
 });
 
-test('a token that none of them signed has them read again, once a second at most', async () => {
+test('reloads at most once a second for unrecognized tokens', async () => {
   const { clock, source, secrets } = open();
   await secrets.current();
   source.secrets = [FIRST, SECOND];
@@ -63,7 +63,7 @@ test('a token that none of them signed has them read again, once a second at mos
   expect(source.reads).toBe(2);
 });
 
-test('while they cannot be read, the last known ones go on', async () => {
+test('keeps the cached secrets if a reload fails', async () => {
   const { clock, source, secrets } = open();
   await secrets.current();
   source.secrets = undefined;
@@ -71,7 +71,7 @@ test('while they cannot be read, the last known ones go on', async () => {
   expect(await secrets.current()).toEqual(byNode(FIRST));
 });
 
-test('before they were ever read nobody is refused: asking fails, and clients try again', async () => {
+test('throws until the first successful read, so that clients retry instead of getting 401', async () => {
   const { source, secrets } = open();
   source.secrets = undefined;
   await expect(secrets.current()).rejects.toThrow('no such file');

@@ -1,4 +1,4 @@
-/** What Firefox for Android and iOS expects of a storage server, over what Firefox for desktop does. */
+/** Tests the additional requirements of Firefox for Android and iOS. */
 
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
@@ -13,7 +13,7 @@ beforeEach(() => {
 });
 afterEach(() => service.close());
 
-/** Sends requests as a phone does, and holds each answer to what its library needs. */
+/** Sends requests like a mobile client, and checks the response headers on which its library depends. */
 async function sync(steps: readonly Step[]): Promise<unknown[]> {
   const bodies: unknown[] = [];
   for (const [method, path, body, since] of steps) {
@@ -23,7 +23,7 @@ async function sync(steps: readonly Step[]): Promise<unknown[]> {
       expect([200, 202]).toContain(answer.status);
       expect(answer.headers['x-last-modified']).toMatch(/^\d+\.\d\d$/);
     }
-    // Obeyed with any status, so that the rest of the sync would be dropped.
+    // Mobile clients honor these headers with any status, and would abort the sync.
     expect(answer.headers).not.toHaveProperty('retry-after');
     expect(answer.headers).not.toHaveProperty('x-weave-backoff');
     bodies.push(answer.json);
@@ -31,7 +31,7 @@ async function sync(steps: readonly Step[]): Promise<unknown[]> {
   return bodies;
 }
 
-test('the first phone of a person sets everything up', async () => {
+test("a user's first phone initializes the storage", async () => {
   const records = [
     { id: 'a', payload: '1', sortindex: null, ttl: null },
     { id: 'b', payload: '2' },
@@ -60,7 +60,7 @@ test('the first phone of a person sets everything up', async () => {
   ]);
 });
 
-test('another phone reads what is new, and uploads in several requests', async () => {
+test('another phone reads new records and uploads a batch', async () => {
   await ask('POST', '/storage/bookmarks', { body: [{ id: 'a', payload: '1' }] });
   const [, news, started] = await sync([
     ['GET', '/storage/clients?full=1'],
@@ -73,7 +73,7 @@ test('another phone reads what is new, and uploads in several requests', async (
   expect((await ask('GET', '/storage/bookmarks')).json).toEqual(['c', 'b', 'a']);
 });
 
-test('a phone gets a whole collection in one answer, however large, since it asks for no second page', async () => {
+test('a large collection is returned in one response, because phones do not paginate', async () => {
   const [uploads, each] = [105, 100];
   for (let upload = 0; upload < uploads; upload += 1) {
     const body = Array.from({ length: each }, (_, index) => ({ id: `${upload}-${index}`, payload: 'x'.repeat(100) }));
@@ -82,11 +82,11 @@ test('a phone gets a whole collection in one answer, however large, since it ask
   const { json, headers } = await ask('GET', '/storage/history?full=1');
   expect(new Set((json as { id: string }[]).map(({ id }) => id)).size).toBe(uploads * each);
   expect(headers).not.toHaveProperty('x-weave-next-offset');
-  // It would have to be counted first, while everybody waits.
+  // Counting the records first would block other requests.
   expect(headers).not.toHaveProperty('x-weave-records');
 });
 
-test('what phones upload never fails for its size, when they keep to the limits that they were told', async () => {
+test('an upload at the advertised limits succeeds', async () => {
   const limits = (await ask('GET', '/info/configuration')).json as Record<string, number>;
   const { max_post_records: records = 0, max_post_bytes: bytes = 0 } = limits;
   const payload = 'x'.repeat(Math.floor(bytes / records));

@@ -1,9 +1,9 @@
-/** How much of the disk one user may take. */
+/** Tests the per-user storage quota and the limits on collections and batches. */
 
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { type Answer, type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
 
-/** Each record counts as 200 more than its payload. */
+/** Each record counts as its payload plus 200 bytes. */
 const QUOTA = 10_000;
 const TWO_HOURS = 7_200_000;
 
@@ -20,12 +20,12 @@ const post = (body: readonly object[], query = '') => ask('POST', `/storage/tabs
 const begin = async (body: readonly object[]) => post(body, '?batch=true');
 const essence = ({ status, text }: Answer) => (status < 300 ? status : `${status} ${text}`);
 
-test('it is told, with what is used of it', async () => {
+test('/info/quota reports the usage and the quota', async () => {
   await post([sized('a', 3896)]);
   expect((await ask('GET', '/info/quota')).text).toBe('[4,9.765625]');
 });
 
-test('what would be more is refused with 14, and what fits is taken', async () => {
+test('uploads over the quota are rejected with code 14, and uploads that fit are accepted', async () => {
   await post([sized('a', 8800)]);
   const answers = [
     await post([sized('b', 801)]),
@@ -36,7 +36,7 @@ test('what would be more is refused with 14, and what fits is taken', async () =
   expect(answers.map(essence)).toEqual(['403 14', '403 14', '403 14', 200]);
 });
 
-test('a record may be replaced by one as large, in whichever way it is sent', async () => {
+test('a record can be replaced by one of the same size through POST, PUT or a batch', async () => {
   await post([sized('a', 9000)]);
   expect(essence(await post([sized('a', 9000)]))).toBe(200);
   expect(essence(await ask('PUT', '/storage/tabs/a', { body: sized('a', 9000) }))).toBe(200);
@@ -47,7 +47,7 @@ test('a record may be replaced by one as large, in whichever way it is sent', as
   expect(essence(await post([sized('b', 9000)]))).toBe('403 14');
 });
 
-test('open batches count, together, until they end', async () => {
+test('open batches count toward the quota until they expire', async () => {
   expect([await begin([sized('a', 6000)]), await begin([sized('a', 6000)])].map(essence)).toEqual([202, '403 14']);
   expect(essence(await post([sized('b', 6000)]))).toBe('403 14');
   expect(essence(await service.user(8)('PUT', '/storage/tabs/a', { body: sized('a', 6000) }))).toBe(200);
@@ -56,13 +56,13 @@ test('open batches count, together, until they end', async () => {
   expect(essence(await begin([sized('a', 6000)]))).toBe(202);
 });
 
-test('batches that would replace the same record do not fill the disk', async () => {
+test('several batches that replace the same record cannot bypass the quota', async () => {
   await post([sized('a', 9000)]);
   const answers = [await begin([sized('a', 9000)]), await begin([sized('a', 9000)])];
   expect(answers.map(essence)).toEqual([202, '403 14']);
 });
 
-test('records without a payload count, too', async () => {
+test('empty records count toward the quota', async () => {
   const empty = (count: number) => Array.from({ length: count }, (_, index) => ({ id: `r${index}` }));
   expect([await post(empty(51)), await post(empty(50)), await post([{ id: 'new' }])].map(essence)).toEqual([
     '403 14',
@@ -72,7 +72,7 @@ test('records without a payload count, too', async () => {
   expect(essence(await post([{ id: 'r1', sortindex: 5 }]))).toBe(200);
 });
 
-test('what is deleted or has expired makes room', async () => {
+test('deleted and expired records free quota', async () => {
   await post([sized('a', 4000), { ...sized('b', 4000), ttl: 60 }]);
   expect(essence(await post([sized('c', 4000)]))).toBe('403 14');
   await ask('DELETE', '/storage/tabs/a');
@@ -84,10 +84,10 @@ test('what is deleted or has expired makes room', async () => {
   expect(essence(await post([sized('e', 9800)]))).toBe(200);
 });
 
-test('whoever is over a quota that was lowered can change what is there, and adds nothing', async () => {
+test('a user over a lowered quota can replace records but not grow them', async () => {
   await post([sized('a', 5000), sized('b', 4000)]);
   const { database } = service;
-  // As much as a larger quota let through.
+  // Simulate data that was stored under a larger quota.
   database.exec("UPDATE records SET payload = payload || payload || payload WHERE id = 'b'");
   expect(essence(await post([sized('a', 5000)]))).toBe(200);
   expect(essence(await post([sized('a', 5001)]))).toBe('403 14');
@@ -110,7 +110,7 @@ test('each byte of an id beyond 16 counts as 5, in a batch too, until the record
   expect(await used()).toBe(440);
 });
 
-test('concurrent uploads do not share the same room', async () => {
+test('concurrent uploads cannot exceed the quota together', async () => {
   const answers = await Promise.all(['a', 'b', 'c'].map((id) => post([sized(id, 6000)])));
   expect(answers.map(essence)).toEqual([200, '403 14', '403 14']);
 });

@@ -1,4 +1,4 @@
-/** Reading the records of a collection: which ones, in which order, and page by page. */
+/** Tests the filtering, sorting, pagination and streaming of collection reads. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import {
@@ -19,7 +19,7 @@ afterEach(() => service.close());
 
 const list = async (query: string) => (await ask('GET', `/storage/tabs?${query}`)).json;
 
-/** Reads all pages as clients do. */
+/** Reads all pages by following X-Weave-Next-Offset. */
 async function readPages(query: string): Promise<unknown[][]> {
   const pages: unknown[][] = [];
   let offset: unknown = '';
@@ -32,7 +32,7 @@ async function readPages(query: string): Promise<unknown[][]> {
   return pages;
 }
 
-describe('of a, b (rank 1), c (rank -1) and d (rank 1), written in this order', () => {
+describe('with records a, b (sortindex 1), c (-1) and d (1), written in that order', () => {
   beforeEach(async () => {
     for (const record of [
       { id: 'a' },
@@ -65,12 +65,12 @@ describe('of a, b (rank 1), c (rank -1) and d (rank 1), written in this order', 
     ['offset=5', []],
     ['limit=9999999', ['d', 'c', 'b', 'a']],
     ['colour=red', ['d', 'c', 'b', 'a']],
-  ])('?%s are %j', async (query, ids) => {
+  ])('?%s returns %j', async (query, ids) => {
     expect(await list(query)).toEqual(ids);
     expect(((await list(`${query}&full=1`)) as { id: string }[]).map(({ id }) => id)).toEqual(ids);
   });
 
-  test.each(['full', 'full=', 'full=0', 'full=true'])('?%s gives whole records', async (query) =>
+  test.each(['full', 'full=', 'full=0', 'full=true'])('?%s returns full records', async (query) =>
     expect(await list(`${query}&limit=1`)).toEqual([{ id: 'd', modified: 1_700_000_003, payload: '', sortindex: 1 }]),
   );
 
@@ -97,19 +97,19 @@ test.each([
   'ids=a%0A',
   `ids=${'i'.repeat(65)}`,
   `ids=${Array(101).fill('a')}`,
-])('?%s is refused with 400', async (query) => {
+])('?%s is rejected with 400', async (query) => {
   const { status, text } = await ask('GET', `/storage/tabs?${query}`);
   expect([status, text]).toEqual([400, '0']);
 });
 
-test('up to 100 ids are asked for at once', async () => {
+test('a request may select 100 ids', async () => {
   await ask('PUT', '/storage/tabs/%7B5%7D', { body: {} });
   expect(await list(`ids=${Array.from({ length: 100 }, (_, index) => `%7B${index}%7D`).join('%2C')}`)).toEqual(['{5}']);
 });
 
 describe('pages', () => {
   beforeEach(async () => {
-    // Three times and three ranks, so that the order within each is decided by the id.
+    // Use only three timestamps and three sort indexes, so that ids must break ties.
     const body = Array.from({ length: 12 }, (_, index) => ({ id: `r${index}`, sortindex: index % 3 }));
     for (const start of [0, 4, 8]) await ask('POST', '/storage/tabs', { body: body.slice(start, start + 4) });
   });
@@ -118,20 +118,20 @@ describe('pages', () => {
     ['colour=red', 'sort=newest', 'sort=oldest', 'sort=index', 'newer=1700000000&sort=oldest'].flatMap((query) =>
       [1, 3, 4, 5, 12].map((limit) => [query, limit] as const),
     ),
-  )('of ?%s by %d have each record once, in the order of the whole', async (query, limit) => {
+  )('of ?%s with limit %d contain each record once, in order', async (query, limit) => {
     const whole = (await list(query)) as string[];
     const pages = await readPages(`${query}&limit=${limit}`);
     expect(pages.flat()).toEqual(whole);
     expect(pages).toHaveLength(Math.ceil(whole.length / limit));
   });
 
-  test('of no records have no next one', async () => {
+  test('with limit=0 have no next offset', async () => {
     const { json, headers } = await ask('GET', '/storage/tabs?limit=0');
     expect(json).toEqual([]);
     expect(headers).not.toHaveProperty('x-weave-next-offset');
   });
 
-  test('have one X-Last-Modified, so that Firefox goes on, and end with 412 when something changed', async () => {
+  test('share one X-Last-Modified, and get 412 after a change', async () => {
     const first = await ask('GET', '/storage/tabs?full=1&limit=5');
     const lastModified = String(first.headers['x-last-modified']);
     const next = `/storage/tabs?full=1&limit=5&offset=${first.headers['x-weave-next-offset']}`;
@@ -144,7 +144,7 @@ describe('pages', () => {
   });
 });
 
-describe('the form of a list', () => {
+describe('the list format', () => {
   beforeEach(
     async () => void (await ask('POST', '/storage/tabs', { body: [{ id: 'a', payload: '1\n2' }, { id: 'b' }] })),
   );
@@ -157,7 +157,7 @@ describe('the form of a list', () => {
     },
   );
 
-  test('is one value a line for application/newlines', async () => {
+  test('is one value per line for application/newlines', async () => {
     const read = (path: string) => ask('GET', path, { headers: { accept: 'application/newlines' } });
     const { text, headers } = await read('/storage/tabs?full=1&ids=a');
     expect(text).toBe('{"id":"a","modified":1700000000.00,"payload":"1\\n2"}\n');
@@ -166,11 +166,11 @@ describe('the form of a list', () => {
     expect((await read('/storage/nothing')).text).toBe('');
   });
 
-  test('is refused with 406 for any other', async () =>
+  test('is rejected with 406 for other media types', async () =>
     expect((await ask('GET', '/storage/tabs', { headers: { accept: 'text/html' } })).status).toBe(406));
 });
 
-test('a list that is sent in parts is the collection as it was when it was asked for', async () => {
+test('a streamed list excludes records that are written during the response', async () => {
   const payload = 'x'.repeat(200_000);
   const ids = Array.from({ length: 8 }, (_, index) => `r${index}`);
   await ask('POST', '/storage/tabs', { body: ids.map((id) => ({ id, payload })) });
@@ -182,7 +182,7 @@ test('a list that is sent in parts is the collection as it was when it was asked
   expect(headers['x-last-modified']).toBe('1700000000.00');
 });
 
-test.each(['newest', 'oldest', 'index'])('by %s, no part of a list has the whole collection sorted', async (order) => {
+test.each(['newest', 'oldest', 'index'])('sort=%s reads each page from an index without sorting', async (order) => {
   const asked: string[] = [];
   const { database } = service;
   const prepare = database.prepare.bind(database);
@@ -200,7 +200,7 @@ test.each(['newest', 'oldest', 'index'])('by %s, no part of a list has the whole
       .all()
       .map(({ detail }) => detail),
   );
-  // Each seeks to its position: by the collection alone, every part would start at the beginning.
+  // Each query must seek to its cursor, or every page would scan from the start of the collection.
   expect(plans).toEqual([
     expect.stringMatching(
       /^SEARCH records USING (COVERING )?INDEX recordsBy\w+ \(collection=\? AND \S+>\? AND \S+<\?\)$/,
@@ -211,7 +211,7 @@ test.each(['newest', 'oldest', 'index'])('by %s, no part of a list has the whole
   ]);
 });
 
-test('records are counted and places found without a look at payloads', () => {
+test('counting records uses a covering index', () => {
   const plan = service.database
     .prepare(
       'EXPLAIN QUERY PLAN SELECT count(id) FROM records WHERE collection = 1 AND (expires IS NULL OR expires > 2)',
@@ -220,8 +220,8 @@ test('records are counted and places found without a look at payloads', () => {
   expect(plan).toEqual([expect.objectContaining({ detail: expect.stringContaining('COVERING INDEX') })]);
 });
 
-test('a list that cannot be read to its end breaks off, and does not look complete', async () => {
-  // More than the connection holds by itself.
+test('a read error aborts a streamed list, so that it does not appear complete', async () => {
+  // Store more data than the socket buffers hold.
   const payload = 'x'.repeat(2_600_000);
   for (let index = 0; index < 14; index += 1) await ask('PUT', `/storage/tabs/r${index}`, { body: { payload } });
   const address = await service.app.listen({ host: '127.0.0.1', port: 0 });

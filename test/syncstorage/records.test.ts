@@ -1,4 +1,4 @@
-/** The fields of a record: which values they take, what stays when one is not sent, and how records expire. */
+/** Tests record field validation, partial updates and expiry. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
@@ -15,19 +15,19 @@ const put = async (fields: object) => ask('PUT', '/storage/tabs/a', { body: fiel
 const read = async () => (await ask('GET', '/storage/tabs/a')).json;
 
 const WRONG = [
-  ['a payload that is no text', { payload: 42 }],
-  ['a sortindex that is no number', { sortindex: '1' }],
-  ['a sortindex with a fraction', { sortindex: 1.5 }],
+  ['a non-string payload', { payload: 42 }],
+  ['a non-numeric sortindex', { sortindex: '1' }],
+  ['a fractional sortindex', { sortindex: 1.5 }],
   ['a sortindex of ten digits', { sortindex: 1_000_000_000 }],
   ['a negative sortindex of ten digits', { sortindex: -1_000_000_000 }],
-  ['a ttl that is no number', { ttl: '1' }],
+  ['a non-numeric ttl', { ttl: '1' }],
   ['a negative ttl', { ttl: -1 }],
   ['a ttl of ten digits', { ttl: 1_000_000_000 }],
   ['an unknown field', { colour: 'red' }],
-  ['a field that objects have by themselves', { toString: 'x' }],
+  ['a field named after an Object.prototype property', { toString: 'x' }],
 ] as const;
 
-describe('a record is refused with 8 for', () => {
+describe('a PUT is rejected with code 8 for', () => {
   test.each(WRONG)('%s', async (_, fields) => {
     const { status, text } = await put(fields);
     expect([status, text]).toEqual([400, '8']);
@@ -39,12 +39,12 @@ describe('a record is refused with 8 for', () => {
     expect([status, text]).toEqual([400, '8']);
   });
 
-  test.each([{ id: 'b' }, { id: ['a'] }])('another id than that of its path: %j', async (fields) =>
+  test.each([{ id: 'b' }, { id: ['a'] }])('an id that differs from the path: %j', async (fields) =>
     expect((await put(fields)).text).toBe('8'),
   );
 });
 
-test.each(WRONG)('%s refuses only its own record of a list', async (_, fields) => {
+test.each(WRONG)('%s fails only that record in a POST', async (_, fields) => {
   const body = [{ id: 'a', payload: 'x' }, { id: 'b', ...fields }, { id: 'c' }];
   const { status, json } = await ask('POST', '/storage/tabs', { body });
   expect(status).toBe(200);
@@ -58,19 +58,19 @@ test.each([0, 1, -999_999_999, 999_999_999])('a sortindex may be %d', async (sor
 });
 
 test.each(['{"a":1}', 'line\nfeed', '\u0000', '漢字 🙂', '\\"</script>'])(
-  'the payload %j comes back as it was',
+  'the payload %j round-trips unchanged',
   async (payload) => {
     await put({ payload });
     expect(await read()).toEqual({ id: 'a', modified: 1_700_000_000, payload });
   },
 );
 
-test('modified and collection, which Firefox sends back as it read them, are ignored', async () => {
+test('the `modified` and `collection` fields that Firefox echoes are ignored', async () => {
   expect((await put({ id: 'a', payload: 'x', modified: 12, collection: 'clients' })).status).toBe(200);
   expect(await read()).toEqual({ id: 'a', modified: 1_700_000_000, payload: 'x' });
 });
 
-describe('a field that is not sent, or null, stays', () => {
+describe('a partial update', () => {
   beforeEach(async () => {
     await put({ payload: 'x', sortindex: 3, ttl: 100 });
     service.clock.ms += 1000;
@@ -89,13 +89,13 @@ describe('a field that is not sent, or null, stays', () => {
     [{ payload: '' }, { payload: '', sortindex: 3, modified: 1_700_000_001 }],
     [{ ttl: 50 }, { payload: 'x', sortindex: 3, modified: 1_700_000_000 }],
     [{}, { payload: 'x', sortindex: 3, modified: 1_700_000_000 }],
-  ])('after %j', async (change, fields) => {
+  ])('with %j keeps omitted and null fields', async (change, fields) => {
     await put(change);
     expect(await read()).toEqual({ id: 'a', ...fields });
     expect((await ask('GET', '/info/collections')).text).toBe('{"tabs":1700000001.00}');
   });
 
-  test('the end of its life too', async () => {
+  test('with a null ttl keeps the expiry', async () => {
     await put({ payload: 'y', ttl: null });
     service.clock.ms += 98_990;
     expect(await read()).toMatchObject({ payload: 'y' });
@@ -103,7 +103,7 @@ describe('a field that is not sent, or null, stays', () => {
     expect(await read()).toBe(0);
   });
 
-  test('a new ttl counts from now on', async () => {
+  test('with a new ttl restarts the expiry', async () => {
     await put({ ttl: 200 });
     service.clock.ms += 199_990;
     expect(await read()).toMatchObject({ payload: 'x' });
@@ -118,7 +118,7 @@ describe('an expired record is absent', () => {
     service.clock.ms += 10_000;
   });
 
-  test('for whoever reads, counts or deletes', async () => {
+  test('for reads, counts and deletes', async () => {
     expect((await ask('GET', '/storage/tabs')).text).toBe('[]');
     expect((await ask('GET', '/storage/tabs?ids=a&full=1')).text).toBe('[]');
     expect((await ask('GET', '/info/collections')).text).toBe('{"tabs":1700000000.00}');
@@ -126,13 +126,13 @@ describe('an expired record is absent', () => {
     expect((await ask('DELETE', '/storage/tabs/a')).status).toBe(404);
   });
 
-  test('for conditions', async () => {
+  test('for conditional requests', async () => {
     const headers = { 'x-if-unmodified-since': '0' };
     expect((await ask('PUT', '/storage/tabs/a', { body: { payload: 'y' }, headers })).status).toBe(200);
   });
 
   test.each([{ sortindex: 4 }, { ttl: 100 }, {}])(
-    'for the change %j, which brings nothing of it back',
+    'for the update %j, which revives none of its fields',
     async (change) => {
       await put(change);
       const { ttl: _, ...fields } = { ttl: 0, ...change };
@@ -142,18 +142,18 @@ describe('an expired record is absent', () => {
     },
   );
 
-  test('on the disk, too, once the cleaner was there', async () => {
+  test('from the database after cleanup', async () => {
     service.clean();
     expect(service.database.prepare('SELECT count(*) AS count FROM records').get()).toEqual({ count: 0 });
   });
 });
 
-test('a record of ttl 0 has expired at once', async () => {
+test('a record with ttl 0 expires immediately', async () => {
   expect((await put({ payload: 'x', ttl: 0 })).status).toBe(200);
   expect(await read()).toBe(0);
 });
 
-test('a record that lives by the clock is changed, not made anew, after the clock was put back', async () => {
+test('expiry uses the wall clock, so a record can still be updated after the clock is set back', async () => {
   await put({ payload: 'x', ttl: 1800 });
   service.clock.ms += 3_600_000;
   await ask('PUT', '/storage/tabs/b', { body: {} });
@@ -162,7 +162,7 @@ test('a record that lives by the clock is changed, not made anew, after the cloc
   expect(await read()).toEqual({ id: 'a', modified: 1_700_003_600.01, payload: 'x', sortindex: 1 });
 });
 
-test('a record of Firefox that lives for three years is there until then', async () => {
+test('a three-year ttl, as Firefox sends it, is honored', async () => {
   await put({ payload: 'x', ttl: 3 * 365 * 86_400 });
   service.clock.ms += 3 * 365 * 86_400_000 - 10;
   expect(await read()).toMatchObject({ payload: 'x' });

@@ -1,4 +1,4 @@
-/** What each path of the storage protocol answers, and with which time. */
+/** Tests the response body and timestamp headers of each storage route. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type Answer, type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
@@ -13,7 +13,7 @@ afterEach(() => service.close());
 
 const essence = ({ status, text, headers }: Answer) => [status, text, headers['x-last-modified']];
 
-describe('of a user with two tabs at .00 and a bookmark at .10', () => {
+describe('with two tabs written at .00 and a bookmark at .10', () => {
   beforeEach(async () => {
     const tabs = [
       { id: 'a', payload: 'x'.repeat(1024), sortindex: 5 },
@@ -51,26 +51,29 @@ describe('of a user with two tabs at .00 and a bookmark at .10', () => {
     ['DELETE', '/storage/nothing', undefined, '{"modified":1700000000.20}'],
     ['DELETE', '/storage', undefined, '{}'],
     ['DELETE', '', undefined, '{}'],
-  ] as const)('%s %s has one time for its body, its headers and the store', async (method, path, body, text) => {
-    const answer = await ask(method, path, body === undefined ? {} : { body });
-    expect(essence(answer)).toEqual([200, text, '1700000000.20']);
-    expect(answer.headers['x-weave-timestamp']).toBe('1700000000.20');
-    expect((await ask('GET', '/info/collections')).headers['x-last-modified']).toBe('1700000000.20');
-  });
+  ] as const)(
+    '%s %s uses the same timestamp in the body, the headers and the store',
+    async (method, path, body, text) => {
+      const answer = await ask(method, path, body === undefined ? {} : { body });
+      expect(essence(answer)).toEqual([200, text, '1700000000.20']);
+      expect(answer.headers['x-weave-timestamp']).toBe('1700000000.20');
+      expect((await ask('GET', '/info/collections')).headers['x-last-modified']).toBe('1700000000.20');
+    },
+  );
 
-  test('a record that is deleted leaves the others, and its collection a new time', async () => {
+  test("deleting a record keeps the others and updates the collection's timestamp", async () => {
     await ask('DELETE', '/storage/tabs/a');
     expect(essence(await ask('GET', '/storage/tabs'))).toEqual([200, '["b"]', '1700000000.20']);
     expect((await ask('DELETE', '/storage/tabs/a')).status).toBe(404);
   });
 
-  test('a collection whose last record is deleted stays, without records', async () => {
+  test('deleting the last record leaves an empty collection', async () => {
     await ask('DELETE', '/storage/tabs?ids=a,b');
     expect((await ask('GET', '/info/collections')).text).toBe('{"bookmarks":1700000000.10,"tabs":1700000000.20}');
     expect((await ask('GET', '/info/collection_counts')).text).toBe('{"bookmarks":1,"tabs":0}');
   });
 
-  test('a deleted collection is gone, and comes back without its old records', async () => {
+  test('a deleted collection can be recreated without its old records', async () => {
     await ask('DELETE', '/storage/tabs');
     expect((await ask('GET', '/info/collections')).text).toBe('{"bookmarks":1700000000.10}');
     expect(essence(await ask('GET', '/storage/tabs'))).toEqual([200, '[]', '0.00']);
@@ -80,7 +83,7 @@ describe('of a user with two tabs at .00 and a bookmark at .10', () => {
     ]);
   });
 
-  test.each(['/storage', ''])('DELETE %s takes everything of this user, and nothing of others', async (path) => {
+  test.each(['/storage', ''])("DELETE %s deletes only this user's data", async (path) => {
     const other = service.user(8);
     await other('PUT', '/storage/tabs/a', { body: { payload: 'theirs' } });
     await ask('DELETE', path);
@@ -89,7 +92,7 @@ describe('of a user with two tabs at .00 and a bookmark at .10', () => {
   });
 });
 
-test('a user of whom nothing is stored has an empty store of time 0', async () => {
+test('a new user has empty storage with timestamp 0', async () => {
   expect(essence(await ask('GET', '/info/collections'))).toEqual([200, '{}', '0.00']);
   expect(essence(await ask('GET', '/info/quota'))).toEqual([200, '[0,null]', '0.00']);
 });
@@ -100,14 +103,14 @@ test('names and ids are percent-decoded once', async () => {
   expect((await ask('GET', '/storage/a%2Eb-c_D/%7ba%2fb%2525%7d')).status).toBe(200);
 });
 
-test('names have up to 32 characters, ids up to 64', async () => {
+test('collection names are limited to 32 characters, and ids to 64', async () => {
   const path = (name: number, id: number) => `/storage/${'n'.repeat(name)}/${'%41'.repeat(id)}`;
   expect((await ask('PUT', path(32, 64), { body: {} })).status).toBe(200);
   expect((await ask('PUT', path(33, 64), { body: {} })).status).toBe(404);
   expect((await ask('PUT', path(32, 65), { body: {} })).status).toBe(404);
 });
 
-describe('errors have a number as their body, and the time', () => {
+describe('errors have a numeric body and X-Weave-Timestamp', () => {
   test.each([
     ['GET', '/storage/tabs/nothing', 404],
     ['DELETE', '/storage/tabs/nothing', 404],
@@ -128,7 +131,7 @@ describe('errors have a number as their body, and the time', () => {
     expect(answer.headers['x-weave-timestamp']).toBe('1700000000.00');
   });
 
-  test('a uid of eleven digits is no user', async () => {
+  test('an eleven-digit uid gets 404', async () => {
     const { statusCode, body } = await service.app.inject('/1.5/12345678901/info/collections');
     expect([statusCode, body]).toEqual([404, '0']);
   });
@@ -141,7 +144,7 @@ describe('the health check', () => {
     expect(JSON.parse(body)).toEqual({ status: 'Ok', database: 'Ok', version: expect.any(String) });
   });
 
-  test('answers 503 when the database fails', async () => {
+  test('responds with 503 if the database fails', async () => {
     service.database.exec('DROP TABLE users');
     const { statusCode, body } = await service.app.inject('/__heartbeat__');
     expect([statusCode, JSON.parse(body)]).toEqual([

@@ -1,4 +1,4 @@
-/** Mistakes of other storage servers that cost people their data, or kept their devices away. */
+/** Guards against bugs that have caused data loss or sync outages in other storage servers. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
@@ -13,9 +13,9 @@ beforeEach(() => {
 });
 afterEach(() => service.close());
 
-describe('no 404, which has clients delete what is stored, where there may be data', () => {
+describe('failures never return 404, which would make clients wipe their data', () => {
   test.each(['/storage/meta/global', '/storage/crypto/keys', '/info/collections'])(
-    'GET %s is 503 while the store fails, with a time to come back',
+    'GET %s gets 503 with Retry-After while the database fails',
     async (path) => {
       service.database.exec('DROP TABLE collections');
       const { status, headers, text } = await ask('GET', path);
@@ -28,12 +28,12 @@ describe('no 404, which has clients delete what is stored, where there may be da
     '/sync/1.5/7/storage/meta/global',
     '//1.5/7/storage/crypto/keys?a=b',
     '/1.5/7/info/collections/',
-  ])('GET %s, as a proxy may change the path, is 503', async (path) =>
+  ])('GET %s, a path rewritten by a proxy, gets 503', async (path) =>
     expect((await service.app.inject(path)).statusCode).toBe(503),
   );
 });
 
-test('a record has its own time, not that of its collection', async () => {
+test("a record is returned with its own timestamp, not its collection's", async () => {
   await ask('PUT', '/storage/crypto/keys', { body: { payload: 'keys' } });
   await ask('PUT', '/storage/crypto/other', { body: { payload: 'keys' } });
   const { headers, json } = await ask('GET', '/storage/crypto/keys');
@@ -43,7 +43,7 @@ test('a record has its own time, not that of its collection', async () => {
   ]);
 });
 
-test('while the clock is an hour behind, devices write on, and find what others wrote', async () => {
+test('writes and incremental reads still work after the clock is set back an hour', async () => {
   await ask('PUT', '/storage/tabs/a', { body: { payload: '1' } });
   service.clock.ms -= HOUR;
   const headers = { 'x-if-unmodified-since': '1700000000.00' };
@@ -52,7 +52,7 @@ test('while the clock is an hour behind, devices write on, and find what others 
   expect((await ask('GET', '/storage/tabs?newer=1700000000.00')).json).toEqual(['b']);
 });
 
-test('a list of no ids deletes nothing', async () => {
+test('an empty ids parameter deletes nothing', async () => {
   await ask('PUT', '/storage/tabs/a', { body: {} });
   expect((await ask('DELETE', '/storage/tabs?ids=')).status).toBe(400);
   expect((await ask('GET', '/storage/tabs')).json).toEqual(['a']);
@@ -64,6 +64,6 @@ test.each([
   ['Firefox-iOS-Sync/20.0b1 (iPhone; iPhone OS 13.2.2) (Firefox)', 200],
   ['Firefox-iOS-Sync/108.1b24234 (iPad; iPhone OS 16.4.1) (Firefox)', 200],
   ['Firefox-iOS-Sync/0.0.1b1 (iPhone; iPhone OS 13.5) (Fennec)', 200],
-])('%s is answered %d: versions before 20 crash on our headers', async (agent, status) =>
+])('%s gets %d, because versions before 20 crash on our headers', async (agent, status) =>
   expect((await ask('GET', '/info/collections', { headers: { 'user-agent': agent } })).status).toBe(status),
 );

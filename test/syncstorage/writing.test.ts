@@ -1,4 +1,4 @@
-/** Uploads: the forms of their bodies, what refuses them as a whole, and their limits. */
+/** Tests upload formats, validation and size limits. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { LIMITS } from '../../app/syncstorage/limits.ts';
@@ -17,7 +17,7 @@ const post = async (body: unknown, headers: Readonly<Record<string, string>> = {
 const stored = async () => (await ask('GET', '/storage/tabs?sort=oldest')).json;
 const sized = (id: string, bytes: number) => ({ id, payload: 'x'.repeat(bytes) });
 
-describe('the type of a body', () => {
+describe('the Content-Type', () => {
   test.each(['application/json', 'text/plain', 'text/plain;charset=UTF-8', 'Application/JSON; charset=utf-8'])(
     'may be %s',
     async (type) => {
@@ -41,29 +41,29 @@ describe('application/newlines', () => {
     ['{"id":"a"}\n{"id":"b"}', ['a', 'b']],
     ['{"id":"a","payload":"1\\n2"}\n', ['a']],
     ['', []],
-  ])('%j has the records %j', async (body, ids) => {
+  ])('%j stores the records %j', async (body, ids) => {
     expect((await post(body, lines)).status).toBe(200);
     expect(await stored()).toEqual(ids);
   });
 
-  test.each(['\n', '{"id":"a"}\n\n{"id":"b"}', '{}', '[]', '[{"id":"a"}]'])('%j is refused', async (body) =>
+  test.each(['\n', '{"id":"a"}\n\n{"id":"b"}', '{}', '[]', '[{"id":"a"}]'])('%j is rejected', async (body) =>
     expect((await post(body, lines)).text).toBe('8'),
   );
 
-  test('is for lists alone', async () =>
+  test('is rejected for PUT', async () =>
     expect((await ask('PUT', '/storage/tabs/a', { body: '{}', headers: lines })).status).toBe(415));
 });
 
-describe('an upload is refused as a whole with 8 for', () => {
+describe('the entire upload is rejected with code 8 for', () => {
   test.each([
-    ['no JSON', '[{"id":"a"}'],
-    ['no body', ''],
-    ['no list', { id: 'a' }],
-    ['an entry that is no record', [{ id: 'a' }, 'b']],
+    ['invalid JSON', '[{"id":"a"}'],
+    ['an empty body', ''],
+    ['a body that is not an array', { id: 'a' }],
+    ['an entry that is not an object', [{ id: 'a' }, 'b']],
     ['an entry that is null', [{ id: 'a' }, null]],
     ['a record without an id', [{ id: 'a' }, { payload: 'b' }]],
-    ['an id that is no text', [{ id: 'a' }, { id: 5 }]],
-    ['an id that comes twice', [{ id: 'a' }, { id: 'a' }]],
+    ['a non-string id', [{ id: 'a' }, { id: 5 }]],
+    ['a duplicate id', [{ id: 'a' }, { id: 'a' }]],
   ])('%s', async (_, body) => {
     const { status, text } = await post(body);
     expect([status, text]).toEqual([400, '8']);
@@ -71,7 +71,7 @@ describe('an upload is refused as a whole with 8 for', () => {
   });
 });
 
-test.each(['', 'a\nb', 'a\n', '\tb', 'é', 'i'.repeat(65)])('the id %j refuses only its own record', async (id) => {
+test.each(['', 'a\nb', 'a\n', '\tb', 'é', 'i'.repeat(65)])('the invalid id %j fails only that record', async (id) => {
   expect((await post([{ id: 'good' }, { id }])).json).toMatchObject({
     success: ['good'],
     failed: { [id]: 'invalid id' },
@@ -79,13 +79,13 @@ test.each(['', 'a\nb', 'a\n', '\tb', 'é', 'i'.repeat(65)])('the id %j refuses o
   expect(await stored()).toEqual(['good']);
 });
 
-test('a record that is refused is named, whatever its name', async () =>
+test('a failed record is reported even if its id is __proto__', async () =>
   expect((await post([{ id: '__proto__', payload: 1 }])).text).toContain('"failed":{"__proto__":"invalid payload"}'));
 
-describe('keys that were sealed with nothing', () => {
+describe('payloads with an all-zero IV', () => {
   const payload = JSON.stringify({ ciphertext: 'c', IV: 'AAAAAAAAAAAAAAAAAAAAAA==', hmac: 'd' });
 
-  test('are refused', async () => {
+  test('are rejected in the crypto collection', async () => {
     const answers = [
       await ask('PUT', '/storage/crypto/keys', { body: { payload } }),
       await ask('POST', '/storage/crypto', { body: [{ id: 'keys', payload }] }),
@@ -96,10 +96,11 @@ describe('keys that were sealed with nothing', () => {
     ]);
   });
 
-  test('are nothing special elsewhere', async () => expect((await post([{ id: 'keys', payload }])).status).toBe(200));
+  test('are accepted in other collections', async () =>
+    expect((await post([{ id: 'keys', payload }])).status).toBe(200));
 });
 
-test('the limits that clients are told are the published ones', async () => {
+test('/info/configuration returns the published limits', async () => {
   const { text, headers } = await ask('GET', '/info/configuration');
   expect(JSON.parse(text)).toEqual({
     max_post_bytes: 2_621_440,
@@ -113,14 +114,14 @@ test('the limits that clients are told are the published ones', async () => {
 });
 
 describe('limits are inclusive', () => {
-  test('100 records of a request are stored; the others are to be sent again', async () => {
+  test('100 records per request are stored, and the rest are marked for retry', async () => {
     const body = Array.from({ length: 102 }, (_, index) => ({ id: `r${index}` }));
     const { json } = await post(body);
     expect(json).toMatchObject({ failed: { r100: 'retry bso', r101: 'retry bso' } });
     expect(await stored()).toHaveLength(100);
   });
 
-  test('so are payloads of 2.5 MiB together, counted in bytes', async () => {
+  test('2.5 MiB of payloads per request are stored, counted in bytes', async () => {
     const body = [
       sized('a', LIMITS.max_post_bytes - 4),
       { id: 'b', payload: 'éé' },
@@ -133,14 +134,14 @@ describe('limits are inclusive', () => {
     });
   });
 
-  test('so is a record of 2.5 MiB', async () => {
+  test('a single record may be 2.5 MiB', async () => {
     const put = async (bytes: number) => ask('PUT', '/storage/tabs/a', { body: sized('a', bytes) });
     expect((await put(LIMITS.max_record_payload_bytes)).status).toBe(200);
     const { status, text } = await put(LIMITS.max_record_payload_bytes + 1);
     expect([status, text]).toEqual([413, '17']);
   });
 
-  test('so is a body with 4 KiB more', async () => {
+  test('a request body may be 2.5 MiB plus 4 KiB', async () => {
     const ofBytes = (bytes: number) => '[]'.padEnd(bytes);
     expect((await post(ofBytes(LIMITS.max_request_bytes))).status).toBe(200);
     const { status, text } = await post(ofBytes(LIMITS.max_request_bytes + 1));
@@ -148,7 +149,7 @@ describe('limits are inclusive', () => {
   });
 });
 
-describe('a size that is announced', () => {
+describe('the size header', () => {
   test.each([
     ['x-weave-records', 100],
     ['x-weave-bytes', 2_621_440],

@@ -1,25 +1,31 @@
-/** The Java process of the box's own ring, which ends when the box does, however that ends. */
+/** Runs the JVM of the box's Cassandra node and ensures that it exits with the box, even if the box is killed. */
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import { setTimeout as wait } from 'node:timers/promises';
 
-/** A shell that replaces itself with Java. Its background part ends Java when our end of standard input closes, unless Java has ended already. */
+/**
+ * The shell execs Java. A background subshell terminates Java when our stdin pipe closes, unless Java has already
+ * exited.
+ */
 const SCRIPT = `exec 3<&0 </dev/null; { read -r ended <&3 || kill -TERM "$$"; } & exec java "@$1" 3<&-`;
-/** Cassandra writes what is in memory to disk before it ends. */
+/** Allows Cassandra to flush its memtables before it exits. */
 export const STOP_MS_MAX = 60_000;
 const POLL_EVERY_MS = 200;
 
-/** The ring cannot be started. The message says what to do. */
+/** Cassandra cannot be started. The message explains the fix. */
 export class RingRefused extends Error {
   override readonly name = 'RingRefused';
 }
 
-/** @param argumentsFile all options of Java. @param output takes what Java prints. */
+/**
+ * @param argumentsFile the file with all JVM options.
+ * @param output receives the JVM's stdout and stderr.
+ */
 export function startJava(argumentsFile: string, output: (stream: Readable) => void): ChildProcess {
   const child = spawn('sh', ['-c', SCRIPT, 'sh', argumentsFile], {
     stdio: ['pipe', 'pipe', 'pipe'],
-    // Ctrl-C on a terminal must reach only the box, whose services need the ring for a moment longer.
+    // Keep Ctrl-C from reaching Cassandra, which the services still need while they shut down.
     detached: true,
   });
   output(child.stdout);
@@ -30,8 +36,8 @@ export function startJava(argumentsFile: string, output: (stream: Readable) => v
 }
 
 /**
- * Waits until the Java process of an earlier box has ended: two on one folder would destroy it.
- * @throws RingRefused when it does not end.
+ * Terminates a JVM left by a previous box and waits for it. Two processes on one folder would corrupt the data.
+ * @throws RingRefused if the process does not exit.
  */
 export async function awaitEndOfEarlier(argumentsFile: string): Promise<void> {
   const deadline = Date.now() + STOP_MS_MAX;
@@ -39,7 +45,8 @@ export async function awaitEndOfEarlier(argumentsFile: string): Promise<void> {
   for (;;) {
     const [pid] = processesOn(argumentsFile);
     if (pid === undefined) return;
-    if (Date.now() > deadline) throw new RingRefused(`Cassandra of an earlier box still runs: end process ${pid}`);
+    if (Date.now() > deadline)
+      throw new RingRefused(`Cassandra from a previous box is still running: stop process ${pid}`);
     if (!asked) process.kill(pid, 'SIGTERM');
     asked = true;
     await wait(POLL_EVERY_MS);

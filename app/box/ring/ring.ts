@@ -1,4 +1,4 @@
-/** The box's own ring: one Cassandra node on loopback, configured like a ring of servers, only smaller. */
+/** Runs the box's single-node Cassandra cluster on loopback, with a scaled-down production configuration. */
 
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -24,13 +24,13 @@ import { makePrivate } from '../data-folder.ts';
 import { awaitEndOfEarlier, STOP_MS_MAX, startJava } from './process.ts';
 import { openRingSecrets, type RingSecrets } from './secrets.ts';
 
-/** What services need to reach it. */
+/** Connection settings for the services. */
 export interface RingAccess {
-  /** Addresses, separated by commas. */
+  /** Comma-separated addresses. */
   readonly contactPoints: string;
   readonly port: number;
   readonly dataCentre: string;
-  /** References to the secrets with each role's login. */
+  /** Secret references for each role's Cassandra credentials. */
   readonly roleSecrets: Readonly<Record<'DBWRITER' | 'WEBHEAD' | 'TOKENSERVER', string>>;
 }
 
@@ -44,28 +44,28 @@ export interface RingPorts {
 interface BoxRing {
   readonly access: RingAccess;
   readonly child: Child;
-  /** Waits for Cassandra, then creates missing roles, keyspaces and tables. @throws Error that says what to do */
+  /** Waits for Cassandra, then creates missing roles, keyspaces and tables. @throws Error that explains the fix */
   bringUp(): Promise<void>;
 }
 
 interface StartRingOptions {
-  /** For data, configuration and log. */
+  /** The folder for Cassandra's data, configuration and logs. */
   readonly folder: string;
   readonly secretsFolder: string;
   readonly jarsFolder: string;
   readonly ports: RingPorts;
   readonly log: Log;
-  /** Takes what Java prints: errors that are not in Cassandra's log. */
+  /** Receives the JVM's output, which includes errors that do not reach Cassandra's log. */
   readonly output: (stream: Readable) => void;
-  /** Called when Cassandra ended before it ever served. */
+  /** Called if Cassandra exits before it first becomes ready. */
   readonly onHopeless: () => void;
 }
 
-/** The node's connections to itself also come from this address, and from no other of 127.0.0.0/8. */
+/** The only address in 127.0.0.0/8 that is also the source address of the node's connections to itself. */
 const ADDRESS = '127.0.0.1';
 const NAME = 'ring-1';
 const CLUSTER = 'picl-idp-box';
-/** The one region of a box. */
+/** A box has a single region. */
 const REGION = 'local';
 const RACK = 'local';
 
@@ -112,7 +112,7 @@ export async function startRing(options: StartRingOptions): Promise<BoxRing> {
           hasServed = true;
         },
         onProgress: ({ step, state, detail }) => {
-          if (state !== 'already') log.info({ step, outcome: state, reason: detail }, 'the ring is made ready');
+          if (state !== 'already') log.info({ step, outcome: state, reason: detail }, 'initializing Cassandra');
         },
       }),
   };
@@ -156,15 +156,15 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
     raise: async () => undefined,
     machine: async () => ({ id: NAME, isCurrent: true }),
     renew: async () => {
-      throw new Error('the node of a box is restarted with the box');
+      throw new Error("a box's Cassandra node can only be restarted with the box");
     },
     newVolume: async () => {
-      throw new Error('the rows of a box are nowhere else');
+      throw new Error("cannot replace the volume: a box's data has no other replica");
     },
     retire: async () => {
-      throw new Error('the node of a box is its only one');
+      throw new Error("cannot remove a box's only Cassandra node");
     },
-    // A box keeps its node's rows itself, and its ring has no other.
+    // Not applicable: the box manages the data folder itself, and the cluster has no other nodes.
     admit: async () => 'unknown',
     ask: async (_node, command, ...[parameters]) => {
       const answer = await runNodeCommand(command, parameters, node);

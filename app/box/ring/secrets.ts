@@ -1,4 +1,4 @@
-/** The secrets of the box's own ring: made at its first start into the folder of the other secrets. */
+/** Creates and loads the CAs and role credentials of the box's Cassandra node, in the box's secrets folder. */
 
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ const PASSWORD_BYTES = 32;
 
 interface RoleLogin {
   readonly login: RingLogin;
-  /** References for the settings of each role. */
+  /** The secret reference to put in the role's configuration. */
   readonly reference: string;
 }
 
@@ -21,7 +21,7 @@ export interface RingSecrets {
   readonly node: NodeSecret;
 }
 
-/** Makes missing secrets. The node's certificates are made anew at each start, so that none ever expires. */
+/** Creates any missing secrets. Node certificates are reissued on every start so that they do not expire. */
 export async function openRingSecrets(folder: string, address: string): Promise<RingSecrets> {
   const now = Date.now();
   const authority = async (name: 'nodes' | 'clients') => {

@@ -1,4 +1,4 @@
-/** What the commands on nodes and users share: their options, and how they print an outcome. */
+/** Options and output helpers shared by the `nodes` and `users` commands. */
 
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import type { TargetOptions } from '../dbwriter-target.ts';
@@ -11,26 +11,26 @@ export interface ServiceOptions extends TargetOptions {
 
 interface Answer {
   readonly outcome: string;
-  /** Further members, printed with `--json`. */
+  /** Additional fields, printed with `--json`. */
   readonly [member: string]: unknown;
 }
 
 interface PrintOptions {
   readonly json: boolean;
   readonly output: Output;
-  /** The node or user that the command was about, as typed: error messages name it. */
+  /** The node or user argument as typed, for error messages. */
   readonly about: string;
 }
 
 /** Hints for outcomes that a mistyped value often causes. */
 const HINTS: Readonly<Record<string, string>> = {
   'unknown-node': ': see picl-idp nodes list',
-  'unknown-user': ': nobody of this address has used the service',
+  'unknown-user': ': no user with this address has used the service',
   'no-kept-data': ': picl-idp users show lists the kept sets',
   'older-keys': ': that set was encrypted before a password reset, and no device can read it',
 };
 
-/** Prints an outcome. @returns the exit code: 0 for the good one. */
+/** Prints an outcome. @returns the exit code, which is 0 for the expected outcome. */
 export function printAnswer(answer: Answer, good: string, { json, output, about }: PrintOptions): number {
   const isGood = answer.outcome === good;
   if (json) output.log(JSON.stringify(answer));
@@ -41,7 +41,7 @@ export function printAnswer(answer: Answer, good: string, { json, output, about 
 
 type NodeRow = Awaited<ReturnType<NodeWriter['listNodes']>>['nodes'][number];
 
-/** The nodes that could take the users of the node `left`, the one with the smallest part in use first. */
+/** Returns the other nodes that can accept users, least utilized first. */
 export function openNodes(nodes: readonly NodeRow[], left: string): readonly NodeRow[] {
   const part = ({ load, capacity }: NodeRow) => load / capacity;
   return nodes

@@ -1,4 +1,4 @@
-/** `picl-idp nodes`, `users`, `secrets` and `purge`: the storage nodes of services, and the users who have data on them. */
+/** Defines `picl-idp nodes`, `users`, `secrets` and `purge`, which manage storage nodes and user assignments. */
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SERVICE_PATTERNS, SYNC_SERVICE } from '../../assignments/services.ts';
@@ -9,51 +9,47 @@ const RETENTION_DAYS = 7;
 const USERS_PER_SECOND = 10;
 const whole = wholeUpTo(999_999_999);
 
-/** A command with the options that all of these have. */
+/** Creates a subcommand with the shared options. */
 function command(name: string, description: string): Command {
-  const service = new Option('--service <name>', 'the service')
+  const service = new Option('--service <name>', 'service name')
     .choices(Object.keys(SERVICE_PATTERNS))
     .default(SYNC_SERVICE);
   return new Command(name)
     .description(description)
-    .option('--data <folder>', 'data folder of a box that runs on this machine', 'data')
-    .option(
-      '--dbwriter <url>',
-      'URL of dbwriters elsewhere, as in their own settings; needs --operator-secret',
-      originOf,
-    )
+    .option('--data <folder>', 'data folder of a box running on this host', 'data')
+    .option('--dbwriter <url>', 'URL of remote dbwriters, as configured on them; requires --operator-secret', originOf)
     .option(
       '--contact <host:port>',
-      'where to connect to these dbwriters instead, for example the end of a tunnel',
+      'address to connect to instead of the dbwriter URL, for example a tunnel endpoint',
       readEndpoint,
     )
-    .option('--operator-secret <reference>', 'secret that signs calls of operators: file:/PATH or secretsmanager:NAME')
+    .option('--operator-secret <reference>', 'secret that signs operator requests: file:/PATH or secretsmanager:NAME')
     .option('--signing-secret <reference>', 'secrets that nodes share with token servers, for commands that need them')
     .addOption(service)
     .addOption(jsonOption());
 }
 
 export function nodesCommand(): Command {
-  const nodes = new Command('nodes').description('The storage nodes to which users of a service are assigned.');
+  const nodes = new Command('nodes').description('Manages the storage nodes to which users are assigned.');
   nodes.addCommand(
-    command('list', 'Lists the nodes, with the part of each that is in use.').action(async (options) => {
+    command('list', 'Lists the nodes and their utilization.').action(async (options) => {
       const { listNodes } = await import('./nodes.ts');
       process.exitCode = await listNodes(options, console);
     }),
   );
   nodes.addCommand(
-    command('add', 'Adds a node, and prints its new secret, which the node needs.')
-      .argument('<node>', 'its address, for example https://node1.example.org', newNodeAddress)
-      .requiredOption('--capacity <users>', 'users that it may be given', whole)
+    command('add', 'Adds a node and prints the new secret to configure on it.')
+      .argument('<node>', 'node URL, for example https://node1.example.org', newNodeAddress)
+      .requiredOption('--capacity <users>', 'maximum number of users', whole)
       .action(async (node: string, options) => {
         const { addNode } = await import('./nodes.ts');
         process.exitCode = await addNode(node, options, console);
       }),
   );
   nodes.addCommand(
-    command('update', 'Changes the capacity of a node, and whether it is open and up.')
-      .argument('<node>', 'its address', knownNodeAddress)
-      .option('--capacity <users>', 'users that it may be given', whole)
+    command('update', "Changes a node's capacity or state.")
+      .argument('<node>', 'node URL', knownNodeAddress)
+      .option('--capacity <users>', 'maximum number of users', whole)
       .option('--closed', 'assign no new users to it')
       .option('--no-closed', 'assign new users to it again')
       .option('--down', 'mark it as down: it gets no new users, and nothing is purged from it')
@@ -64,29 +60,32 @@ export function nodesCommand(): Command {
       }),
   );
   nodes.addCommand(
-    command('drain', 'Closes a node, and moves its users to others at a steady rate: each uploads all data again.')
-      .argument('<node>', 'its address', knownNodeAddress)
-      .option('--per-second <users>', 'users that are moved in a second', whole, USERS_PER_SECOND)
+    command(
+      'drain',
+      'Closes a node and moves its users to other nodes at a steady rate. Clients upload all their data again.',
+    )
+      .argument('<node>', 'node URL', knownNodeAddress)
+      .option('--per-second <users>', 'users to move per second', whole, USERS_PER_SECOND)
       .option('--dry-run', 'only print how many users would move', false)
-      .addHelpText('after', '\nCan be stopped at any time; run again, it goes on with the users who are left.')
+      .addHelpText('after', '\nSafe to interrupt. Run it again to move the remaining users.')
       .action(async (node: string, options) => {
         const { drainNode } = await import('./drain.ts');
         process.exitCode = await drainNode(node, options, console);
       }),
   );
   nodes.addCommand(
-    command('compromise', 'Takes all users off a node at once: no more tokens are made for it.')
-      .argument('<node>', 'its address', knownNodeAddress)
-      .addHelpText('after', '\nPrints what to do on the node itself, so that it refuses the tokens already issued.')
+    command('compromise', 'Unassigns all users from a node immediately and stops issuing tokens for it.')
+      .argument('<node>', 'node URL', knownNodeAddress)
+      .addHelpText('after', '\nPrints the steps that make the node reject tokens that were already issued.')
       .action(async (node: string, options) => {
         const { compromiseNode } = await import('./nodes.ts');
         process.exitCode = await compromiseNode(node, options, console);
       }),
   );
   nodes.addCommand(
-    command('remove', 'Removes a node for good.')
-      .argument('<node>', 'its address', knownNodeAddress)
-      .option('--force', 'also while users have data there', false)
+    command('remove', 'Removes a node permanently.')
+      .argument('<node>', 'node URL', knownNodeAddress)
+      .option('--force', 'remove the node even if it holds user data', false)
       .action(async (node: string, options) => {
         const { removeNode } = await import('./nodes.ts');
         process.exitCode = await removeNode(node, options, console);
@@ -96,10 +95,10 @@ export function nodesCommand(): Command {
 }
 
 export function usersCommand(): Command {
-  const users = new Command('users').description('Single users of a service.');
-  const user = 'the e-mail address of an account, or UID@HOST as services know it';
+  const users = new Command('users').description('Manages individual users of a service.');
+  const user = "the account's email address, or the service user id UID@HOST";
   users.addCommand(
-    command('show', 'Prints what is known of a user.')
+    command('show', "Prints a user's details.")
       .argument('<address>', user, userAddress)
       .action(async (email: string, options) => {
         const { showUser } = await import('./users.ts');
@@ -107,16 +106,16 @@ export function usersCommand(): Command {
       }),
   );
   users.addCommand(
-    command('pin', 'Assigns a user to a certain node, also to a full or closed one.')
+    command('pin', 'Assigns a user to the given node, even if it is full or closed.')
       .argument('<address>', user, userAddress)
-      .argument('<node>', 'its address', knownNodeAddress)
+      .argument('<node>', 'node URL', knownNodeAddress)
       .action(async (email: string, node: string, options) => {
         const { pinUser } = await import('./users.ts');
         process.exitCode = await pinUser({ email, node }, options, console);
       }),
   );
   users.addCommand(
-    command('migrate', 'Moves a user to another node: all data are uploaded again.')
+    command('migrate', 'Moves a user to another node. Clients upload all their data again.')
       .argument('<address>', user, userAddress)
       .action(async (email: string, options) => {
         const { migrateUser } = await import('./users.ts');
@@ -124,7 +123,7 @@ export function usersCommand(): Command {
       }),
   );
   users.addCommand(
-    command('switch', 'Exchanges the Sync data that a user syncs with for a set that a move of the server has kept.')
+    command('switch', "Swaps a user's active Sync data with a set that was kept when the server's URL changed.")
       .argument('<address>', user, userAddress)
       .option('--set <number>', 'the kept set, as `users show` lists it', wholeUpTo(999_999), 1)
       .addHelpText('after', '\nNothing is deleted: the same command switches back.')
@@ -134,7 +133,7 @@ export function usersCommand(): Command {
       }),
   );
   users.addCommand(
-    command('retire', "Ends all of a user's credentials, at every service and for good.")
+    command('retire', "Permanently revokes a user's credentials for every service.")
       .argument('<address>', user, userAddress)
       .action(async (email: string, options) => {
         const { retireUser } = await import('./users.ts');
@@ -145,22 +144,24 @@ export function usersCommand(): Command {
 }
 
 export function secretsCommand(): Command {
-  const secrets = new Command('secrets').description('The secrets that nodes share with token servers.');
+  const secrets = new Command('secrets').description(
+    'Manages the secrets that storage nodes share with token servers.',
+  );
   secrets.addCommand(
-    command('show', "Prints a node's line for the file of secrets that it reads.")
-      .argument('<node>', 'its address', knownNodeAddress)
+    command('show', "Prints the line for a node's secrets file.")
+      .argument('<node>', 'node URL', knownNodeAddress)
       .action(async (node: string, options) => {
         const { showSecrets } = await import('./secrets.ts');
         process.exitCode = await showSecrets(node, options, console);
       }),
   );
   secrets.addCommand(
-    command('rotate', 'Gives a node another secret: tokens are signed with it as soon as the node accepts it.')
-      .argument('<node>', 'its address', knownNodeAddress)
-      .option('--in <hours>', 'sign with it after this time, without asking the node; 0: at once', hours)
+    command('rotate', "Rotates a node's secret. Tokens are signed with the new secret as soon as the node accepts it.")
+      .argument('<node>', 'node URL', knownNodeAddress)
+      .option('--in <hours>', 'activate the secret after this delay without probing the node; 0 for immediately', hours)
       .addHelpText(
         'after',
-        '\nCan be stopped at any time; run again, it goes on with the same new secret. With --dbwriter and without a terminal it is as with --in 1.',
+        '\nSafe to interrupt. Run it again to resume with the same new secret. With --dbwriter and no terminal, the default is --in 1.',
       )
       .action(async (node: string, options) => {
         const { rotateSecret } = await import('./secrets.ts');
@@ -171,9 +172,9 @@ export function secretsCommand(): Command {
 }
 
 export function purgeCommand(): Command {
-  return command('purge', 'Deletes from their nodes the data of users who have left them.')
-    .option('--older-than <days>', 'data of users who left at least this long ago', whole, RETENTION_DAYS)
-    .option('--force', 'forgets data on nodes that are down, without deleting them', false)
+  return command('purge', 'Deletes the data that users have left on their former nodes.')
+    .option('--older-than <days>', 'minimum time since the user left the node', whole, RETENTION_DAYS)
+    .option('--force', 'for nodes that are down, drop the assignment records without deleting the data', false)
     .option('--dry-run', 'only print whose data would be deleted', false)
     .action(async (options) => {
       const { purge } = await import('./purge.ts');

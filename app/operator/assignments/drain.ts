@@ -1,4 +1,4 @@
-/** `picl-idp nodes drain`: taking users off a node, a few at a time. */
+/** `picl-idp nodes drain`: unassigns a node's users at a limited rate. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { UNASSIGNED_AT_ONCE_MAX } from '../../storage/commands/node-commands.ts';
@@ -12,7 +12,7 @@ interface DrainOptions extends ServiceOptions {
   readonly dryRun: boolean;
 }
 
-/** @returns the exit code: 0 when the node has no users any more. */
+/** @returns the exit code, which is 0 once the node has no users. */
 export function drainNode(node: string, options: DrainOptions, output: Output): Promise<number> {
   const { service, perSecond, dryRun, json } = options;
   return withDbwriters(options, async (writer) => {
@@ -26,7 +26,7 @@ export function drainNode(node: string, options: DrainOptions, output: Output): 
       return EXIT_OK;
     }
     if (found.load > 0 && openNodes(nodes, node).length === 0) {
-      output.error(`no other node has room for the ${found.load} users of ${node}: add one first`);
+      output.error(`no other node has capacity for the ${found.load} users of ${node}: add one first`);
       return EXIT_FAULT;
     }
     await writer.updateNode({ service, node, closed: true });
@@ -37,7 +37,7 @@ export function drainNode(node: string, options: DrainOptions, output: Output): 
     output.log(
       json
         ? JSON.stringify({ node, moved })
-        : `${moved} users are off ${node}: each gets another node at the next sign-in`,
+        : `${moved} users were unassigned from ${node}: each gets another node at the next sign-in`,
     );
     return EXIT_OK;
   });

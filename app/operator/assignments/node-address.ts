@@ -1,15 +1,14 @@
-/** Addresses of storage nodes and their users as operators write them. */
+/** Command-line argument parsers for storage node URLs and user addresses. */
 
 import { InvalidArgumentError } from 'commander';
 
-/** The longest address that stores and files of secrets accept. */
+/** The longest node URL that the stores and secrets files accept. */
 const CHARACTERS_MAX = 64;
 const ADDRESS_CHARACTERS_MAX = 255;
 
 /**
- * Reads the address of a node to be added, and writes it as nodes do: without a slash at its end, capitals in its host, or the
- * default port of its scheme.
- * @throws InvalidArgumentError that says what is wrong with it
+ * Validates and normalizes the URL of a new node: lowercase host, no default port and no trailing slash.
+ * @throws InvalidArgumentError that describes the problem
  */
 export function newNodeAddress(typed: string): string {
   const text = typed.trim();
@@ -25,15 +24,15 @@ export function newNodeAddress(typed: string): string {
   return address;
 }
 
-/** Reads the address of a known node: as `nodes list` prints it, or in any form that `nodes add` accepts. */
+/** Normalizes the URL of an existing node, given as `nodes list` prints it or in any form that `nodes add` accepts. */
 export function knownNodeAddress(typed: string): string {
   const text = typed.trim();
   return (URL.parse(text)?.href ?? text).replace(/\/+$/, '');
 }
 
-/** Reads the address of a user. @throws InvalidArgumentError for what is none */
+/** Parses a user's address. @throws InvalidArgumentError if it is malformed */
 export function userAddress(typed: string): string {
   const address = typed.trim();
   if (/^[^@\s]+@[^@\s]+$/.test(address) && address.length <= ADDRESS_CHARACTERS_MAX) return address;
-  throw new InvalidArgumentError('It must be an e-mail address, or UID@HOST as services know an account.');
+  throw new InvalidArgumentError('It must be an email address or a service user id (UID@HOST).');
 }

@@ -1,4 +1,4 @@
-/** Requests to storage nodes, signed with a node's secret as those of its users are. */
+/** Sends a Hawk-signed request to a storage node on behalf of a user, with a token issued from the node's secret. */
 
 import { randomBytes } from 'node:crypto';
 import { request } from 'undici';
@@ -12,7 +12,7 @@ const TOKEN_SECONDS = 300;
 
 export interface NodeRequest {
   readonly method: 'GET' | 'DELETE';
-  /** The path below the user's endpoint. */
+  /** The path relative to the user's endpoint. */
   readonly path: string;
   readonly service: string;
   readonly user: Omit<TokenUser, 'deviceId'>;
@@ -22,7 +22,10 @@ export interface NodeRequest {
   readonly msMax: number;
 }
 
-/** @returns the status of what answered, and whether that was a storage server. @throws Error when nothing answers in time */
+/**
+ * @returns the response status, and whether the response came from a storage server.
+ * @throws Error on a connection failure or timeout
+ */
 export async function askNode({
   method,
   path,
@@ -53,6 +56,6 @@ export async function askNode({
     signal: AbortSignal.timeout(msMax),
   });
   await body.dump();
-  // Each answer of a storage server has its time in a header; a proxy whose server is gone may answer 404 to everything, or 200.
+  // Every storage server response has this header. A proxy without its backend may return 404 or 200 for any request.
   return { status: statusCode, isStorage: headers['x-weave-timestamp'] !== undefined };
 }

@@ -1,4 +1,4 @@
-/** What `picl-idp nodes` does, except for draining. */
+/** Implements `picl-idp nodes list`, `add`, `update`, `compromise` and `remove`. */
 
 import { secretsLine } from '../../assignments/node-secrets.ts';
 import { withNewNodeSecret, withNodeSecret, withoutPendingSecret } from '../../assignments/signing-secret.ts';
@@ -40,7 +40,7 @@ export function addNode(
 ): Promise<number> {
   const { service, capacity, json } = options;
   return withDbwriters(options, async (writer, signingSecret) => {
-    // The secret comes first: users who are assigned to a node without one get no token.
+    // Create the secret first, because no tokens can be issued for a node without one.
     const secret = await changeNodeSecrets(signingSecret, node, (before) =>
       withNodeSecret(before, { node, now: Date.now() }),
     );
@@ -49,11 +49,9 @@ export function addNode(
     if (json) return printAnswer({ ...added, secretsLine: line }, 'added', { json, output, about: node });
     const isKnown = added.outcome === 'known-node';
     if (added.outcome !== 'added' && !isKnown) return printAnswer(added, 'added', { json, output, about: service });
-    if (isKnown) output.error(`known node ${node}: picl-idp nodes update changes it. Its secret is still:`);
-    else
-      output.log(
-        'added; the node needs this line in its file of secrets, or the last part of it as its master secret:',
-      );
+    if (isKnown)
+      output.error(`node ${node} already exists: change it with picl-idp nodes update. Its secret is still:`);
+    else output.log("added; put this line in the node's secrets file, or use its last part as the master secret:");
     output.log(line);
     return isKnown ? EXIT_FAULT : EXIT_OK;
   });
@@ -69,7 +67,7 @@ export async function updateNode(
   return printAnswer(answer, 'updated', { json, output, about: node });
 }
 
-/** Token servers may use what they read of a node for so long. */
+/** How long token servers may cache a node's state. */
 const NODES_FRESH_SECONDS = 5;
 
 export async function compromiseNode(node: string, options: ServiceOptions, output: Output): Promise<number> {
@@ -84,28 +82,28 @@ export async function compromiseNode(node: string, options: ServiceOptions, outp
   if (renewed === undefined || json)
     return printAnswer({ ...revoked, ...renewed }, 'revoked', { json, output, about: node });
   output.log(
-    `token servers make no more tokens for ${node}, in ${NODES_FRESH_SECONDS} s at the latest; its users get other nodes at their next sign-in`,
+    `token servers stop issuing tokens for ${node} within ${NODES_FRESH_SECONDS} s; its users get other nodes at their next sign-in`,
   );
   output.log(
-    'the node accepts tokens already issued until its secrets are replaced, or until they expire. The storage service of `npm start` replaces its own within 10 s; on any other node, now:',
+    'the node accepts existing tokens until they expire or its secrets are replaced. The storage service of `npm start` replaces its secrets within 10 s; on any other node, do this now:',
   );
   if ('secretsLine' in renewed) {
     output.log(
-      '  put this line in the place of its own in its file of secrets, or its last part as the master secret, and restart storage:',
+      "  replace the node's line in its secrets file with this one, or use the last part as the master secret, and restart storage:",
     );
     output.log(`  ${renewed.secretsLine}`);
     output.log(
-      `then, in half a minute at the earliest, when the node can be trusted again: picl-idp nodes update ${node} --no-closed`,
+      `then wait at least 30 s and, once the node can be trusted again, run: picl-idp nodes update ${node} --no-closed`,
     );
   } else {
     output.log(
-      `  stop storage. Its secrets cannot be replaced alone (${renewed.secretsKept}): bring it back under another address`,
+      `  stop storage. This node's secrets cannot be replaced individually (${renewed.secretsKept}): bring it back under another address`,
     );
   }
   return EXIT_OK;
 }
 
-/** Replaces all secrets of a node by a new one; where that is not possible, returns why. */
+/** Replaces all of a node's secrets with a new one. Returns the reason as `secretsKept` if that fails. */
 async function renewSecret(
   signingSecret: string,
   node: string,
@@ -128,18 +126,19 @@ export function removeNode(
 ): Promise<number> {
   const { service, force, json } = options;
   return withDbwriters(options, async (writer, signingSecret) => {
-    // Count the users themselves: the load that dbwriters keep may be too low as well as too high.
+    // Recount first, because the stored load counter can drift in either direction.
     if (!force) await writer.recountNodes({ service, node });
     const { nodes } = await writer.listNodes({ service });
     const load = nodes.find((one) => one.node === node)?.load ?? 0;
     if (load > 0 && !force) {
-      // The node stays. The recount stops users who have left from using up its capacity.
+      // The node is not removed. Recount so that users who have left do not use up its capacity.
       await writer.recountNodes({ service });
-      output.error(`${node} has data of ${load} users: drain and purge it first, or say --force`);
+      output.error(`${node} has data of ${load} users: drain and purge it first, or use --force`);
       return EXIT_FAULT;
     }
     const code = printAnswer(await writer.removeNode({ service, node }), 'removed', { json, output, about: node });
-    // Else a box would go on asking whether the node accepts them. Done for a removed node too: this may have failed then.
+    // Drop any pending secret, or a box would keep probing the node. Do this for an already removed node too, in case
+    // it failed earlier.
     if (signingSecret !== '')
       await changeNodeSecrets(signingSecret, node, (before) => withoutPendingSecret(before, node));
     return code;

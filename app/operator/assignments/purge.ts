@@ -1,4 +1,4 @@
-/** `picl-idp purge`: deletes the data of users who left their nodes, by the requests that the users themselves would send. */
+/** `picl-idp purge`: deletes users' data from their former nodes, using the same DELETE request as a client. */
 
 import { signingSecretOf } from '../../assignments/node-secrets.ts';
 import type { SigningSecret } from '../../assignments/signing-secret.ts';
@@ -18,13 +18,13 @@ interface PurgeOptions extends ServiceOptions {
 const DAY_MS = 86_400_000;
 const ROWS_AT_ONCE = 20;
 const REQUEST_MS_MAX = 60_000;
-/** A node that fails so often in a row is skipped: it is down, or does not know its secret. */
+/** A node is skipped after this many consecutive failures, because it is down or has the wrong secret. */
 const FAILURES_MAX = 5;
 
 type Left = Extract<Awaited<ReturnType<NodeWriter['listLeftData']>>, { outcome: 'listed' }>['data'][number];
 type Fate = 'deleted' | 'forgotten' | 'left' | 'failed';
 
-/** @returns the exit code: 1 when data could not be deleted. */
+/** @returns the exit code, which is 1 if any deletion failed. */
 export async function purge(options: PurgeOptions, output: Output): Promise<number> {
   const { service, olderThan, dryRun, json } = options;
   const leftBefore = Date.now() - olderThan * DAY_MS;
@@ -42,7 +42,7 @@ export async function purge(options: PurgeOptions, output: Output): Promise<numb
       }
       progress.print(`${counts.deleted} deleted, ${counts.failed} failed`);
     }
-    // Capacity that a dbwriter reserved before it died counts as a node's load until its users are counted.
+    // Recounting frees capacity that a dbwriter reserved before it crashed.
     if (!dryRun) await writer.recountNodes({ service });
   });
   progress.end();
@@ -52,7 +52,7 @@ export async function purge(options: PurgeOptions, output: Output): Promise<numb
 
 function countsText({ deleted, forgotten, left, failed }: Readonly<Record<Fate, number>>, dryRun: boolean): string {
   if (dryRun) return `data of ${left} users would be deleted`;
-  const others = `${forgotten} forgotten with their nodes, ${left} left on nodes that are down, ${failed} failed`;
+  const others = `${forgotten} dropped with their nodes, ${left} left on nodes that are down, ${failed} failed`;
   return `data of ${deleted} users deleted, ${others}`;
 }
 
@@ -70,7 +70,7 @@ async function* leftData(
 
 interface PurgeParts {
   readonly secret: SigningSecret;
-  /** Failures in a row, by node. */
+  /** Consecutive failures per node. */
   readonly failures: Map<string, number>;
   readonly options: PurgeOptions;
   readonly output: Output;
@@ -89,14 +89,14 @@ async function purgeOne(left: Left, { secret, failures, options, output }: Purge
   } catch (error) {
     failures.set(node, before + 1);
     output.error(
-      `${node}: data of ${left.uid} are still there: ${error instanceof Error ? error.message : String(error)}`,
+      `${node}: failed to delete the data of ${left.uid}: ${error instanceof Error ? error.message : String(error)}`,
     );
     if (before + 1 === FAILURES_MAX) output.error(`${node}: failed ${FAILURES_MAX} times in a row, and is skipped`);
     return 'failed';
   }
 }
 
-/** Sends the request with which a user deletes all data. @throws Error when the node does not say that they are gone. */
+/** Deletes all of a user's data on the node. @throws Error unless the node confirms that the data is gone. */
 async function deleteData(
   left: Left & { readonly node: string },
   { metricsKey, nodeSecrets }: SigningSecret,
@@ -107,6 +107,6 @@ async function deleteData(
   const user = { ...left, generation: BigInt(left.generation), keysChangedAt: BigInt(left.keysChangedAt) };
   const asked = { method: 'DELETE', path: '', service, user, secret, metricsKey, msMax: REQUEST_MS_MAX } as const;
   const { status, isStorage } = await askNode(asked);
-  if (status !== 200 && status !== 404) throw new Error(`the node answered ${status}`);
-  if (!isStorage) throw new Error(`no storage server answered there, but something else, with ${status}`);
+  if (status !== 200 && status !== 404) throw new Error(`the node responded with ${status}`);
+  if (!isStorage) throw new Error(`the ${status} response did not come from a storage server`);
 }

@@ -1,26 +1,24 @@
-/**
- * Rotates the secret of a storage node: tokens are signed with the new secret once the node accepts it, whether or not it still accepts the old one.
- */
+/** Activates a storage node's new secret once the node accepts it, whether or not it still accepts the old one. */
 
 import { pendingSecrets, withAcceptedSecret } from '../../assignments/signing-secret.ts';
 import { askNode, type NodeRequest } from './node-request.ts';
 import { changeNodeSecrets, readSigningSecret } from './signing-secret-store.ts';
 
 const ASK_MS_MAX = 10_000;
-/** A user who does not exist, so that the request touches nobody's data. */
+/** A nonexistent user, so that the probe cannot touch real data. */
 const NOBODY = { uid: 0, email: 'nobody@picl-idp', generation: 0n, keysChangedAt: 0n, clientState: '' };
 
-/** Why no token is signed with a node's new secret yet. */
+/** The reason why a node's new secret cannot be activated yet. */
 interface Obstacle {
   readonly text: string;
-  /** True when the node answered and refused the secret; false when it is unknown which secrets the node accepts. */
+  /** True if the node rejected the secret. False if the probe was inconclusive. */
   readonly isRefusal: boolean;
 }
 
 /**
- * Asks a node whether it accepts its new secret; if so, tokens are signed with it from now on.
- * @param reference to the signing secret of token servers.
- * @returns why not yet; undefined when tokens are signed with the newest secret.
+ * Probes the node with its pending secret, and activates the secret if the node accepts it.
+ * @param reference the token servers' signing secret.
+ * @returns the probe failure, or undefined if the newest secret is active.
  */
 export async function takeUpSecret(
   reference: string,
@@ -35,7 +33,7 @@ export async function takeUpSecret(
   return obstacle;
 }
 
-/** Has tokens for a node signed with its new secret from now on. */
+/** Activates a node's new secret, so that token servers sign with it. */
 export async function signWithNewSecret(
   reference: string,
   { node, secret }: { readonly node: string; readonly secret: string },
@@ -56,12 +54,12 @@ async function obstacleOf(
       path: '/info/collections',
       msMax: ASK_MS_MAX,
     });
-    if (status === 401) return { text: 'it does not take the new secret yet (401)', isRefusal: true };
-    if (status !== 200) return unknown(`it answers ${status}`);
-    return isStorage ? undefined : unknown('what answers there is no storage server');
+    if (status === 401) return { text: 'it does not accept the new secret yet (401)', isRefusal: true };
+    if (status !== 200) return unknown(`it responded with ${status}`);
+    return isStorage ? undefined : unknown('the response did not come from a storage server');
   } catch (error) {
-    // For a name with several addresses the error has a code and no message.
+    // If the host name has several addresses, the error has a code but no message.
     const { message, code } = error as NodeJS.ErrnoException;
-    return unknown(`it does not answer: ${message || code}`);
+    return unknown(`it does not respond: ${message || code}`);
   }
 }

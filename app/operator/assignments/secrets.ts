@@ -1,4 +1,4 @@
-/** What `picl-idp secrets` does. */
+/** Implements `picl-idp secrets show` and `rotate`. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { datedSecrets, secretsLine } from '../../assignments/node-secrets.ts';
@@ -11,23 +11,26 @@ import { changeNodeSecrets, readSigningSecret } from './signing-secret-store.ts'
 
 const HOUR_MS = 3_600_000;
 const ASK_EVERY_MS = 2000;
-/** Longer than the hour after which a box signs with the new secret of a node that it cannot ask. */
+/** Longer than the hour after which a box activates the new secret of an unreachable node. */
 const WAIT_MS_MAX = 1.1 * HOUR_MS;
-/** Token servers may use the secrets that they have read for so long. */
+/** How long token servers may cache secrets. */
 const SECRET_FRESH_SECONDS = 30;
-/** Time to give a node its new secret, where no box and no waiting command asks whether it accepts it. */
+/** The default activation delay when neither a box nor this command polls the node. */
 const UNASKED_HOURS = 1;
-const HOW_TO_GIVE = 'its file of secrets takes this line, SYNC_MASTER_SECRET the part after the last colon:';
+const HOW_TO_GIVE = 'put this line in its secrets file, or the part after the last colon in SYNC_MASTER_SECRET:';
 
 interface RotateOptions extends ServiceOptions {
-  /** Hours; unset: tokens are signed with the new secret once the node takes it, or in an hour where nobody would ask it. */
+  /**
+   * Activation delay in hours. If unset, the secret is activated when the node accepts it, or after an hour if nothing
+   * polls the node.
+   */
   readonly in?: number;
 }
 
-/** Gives a storage node a new secret. Tokens are signed with it once the node accepts it, or from the time that the operator names. */
+/** Creates a new secret for a storage node. It is activated when the node accepts it, or after the `--in` delay. */
 export function rotateSecret(node: string, options: RotateOptions, output: Output): Promise<number> {
   const { service, json } = options;
-  // A box asks its nodes by itself; for other dbwriters this command does, while a person looks on.
+  // A box polls its nodes itself. With remote dbwriters this command polls, but only on a terminal.
   const isFollowed = options.dbwriter === undefined || progressLine(options).isSeen;
   const hours = options.in ?? (isFollowed ? undefined : UNASKED_HOURS);
   return withDbwriters(options, async (writer, reference) => {
@@ -40,7 +43,7 @@ export function rotateSecret(node: string, options: RotateOptions, output: Outpu
       withNewNodeSecret(before, { node, now, from, others: 'kept' }),
     );
     const isWaiting = pendingSecrets(changed).has(node);
-    // The node may have been given it already, when this command was run before.
+    // The node may already have the secret from an earlier run of this command.
     const isTaken = isWaiting && (await takeUpSecret(reference, { node, service })) === undefined;
     const rotation = { node, reference, ...(await signingOf(reference, node)) };
     if (isWaiting && !isTaken) return waitForNode(rotation, options, output);
@@ -54,16 +57,16 @@ export function rotateSecret(node: string, options: RotateOptions, output: Outpu
 
 function printTime({ node, signsFrom, line }: Rotation, output: Output): void {
   const isLater = Date.parse(signsFrom) > Date.now();
-  const when = isLater ? `from ${signsFrom} on: by then it must know it` : 'from now on: restart it now';
+  const when = isLater ? `from ${signsFrom} on: configure the node before then` : 'from now on: restart it now';
   output.log(`tokens for ${node} are signed with its new secret ${when}; ${HOW_TO_GIVE}`);
   output.log(line);
 }
 
 interface Rotation {
   readonly node: string;
-  /** Reference to the signing secret of token servers. */
+  /** Reference to the token servers' signing secret. */
   readonly reference: string;
-  /** When tokens are signed with the newest secret of the node. */
+  /** The activation time of the node's newest secret. */
   readonly signsFrom: string;
   readonly line: string;
 }
@@ -74,13 +77,13 @@ async function signingOf(reference: string, node: string): Promise<Pick<Rotation
   return { signsFrom: new Date(since * 1000).toISOString(), line: secretsLine(nodeSecrets, node) };
 }
 
-/** Prints what to do on the node; on a terminal, also waits until it is done. */
+/** Prints instructions for configuring the node. On a terminal, also waits until the node accepts the secret. */
 async function waitForNode(
   { node, reference, line }: Rotation,
   options: RotateOptions,
   output: Output,
 ): Promise<number> {
-  // Programs get no time, since it depends on the node.
+  // The activation time is not known yet, because it depends on the node.
   if (options.json) {
     output.log(JSON.stringify({ node, signsFrom: null, secretsLine: line }));
     return EXIT_OK;
@@ -88,20 +91,22 @@ async function waitForNode(
   output.log(`give ${node} its new secret and restart it now; ${HOW_TO_GIVE}`);
   output.log(line);
   output.log(
-    'tokens are signed with the new secret as soon as the node takes it; where this machine cannot reach the node, run this command again with --in 0 then',
+    'tokens are signed with the new secret as soon as the node accepts it; if this host cannot reach the node, run this command again with --in 0 after the restart',
   );
   const progress = progressLine(options);
   if (!progress.isSeen) return EXIT_OK;
   for (const deadline = Date.now() + WAIT_MS_MAX; Date.now() < deadline; await sleep(ASK_EVERY_MS)) {
     const obstacle = await takeUpSecret(reference, { node, service: options.service });
-    progress.print(`waiting for the node: ${obstacle?.text ?? 'it takes the new secret'}`);
+    progress.print(`waiting for the node: ${obstacle?.text ?? 'it accepts the new secret'}`);
     if (obstacle !== undefined) continue;
     progress.end();
     output.log(takenText(node));
     return EXIT_OK;
   }
   progress.end();
-  output.error(`${node} does not take its new secret yet: tokens are signed with the old one. Run this command again`);
+  output.error(
+    `${node} does not accept its new secret yet: tokens are signed with the old one. Run this command again`,
+  );
   return EXIT_FAULT;
 }
 
@@ -109,7 +114,7 @@ function takenText(node: string): string {
   return `token servers sign with the new secret of ${node} within ${SECRET_FRESH_SECONDS} s`;
 }
 
-/** Prints again the secrets that a node must have. */
+/** Prints the secrets that must be configured on a node. */
 export function showSecrets(node: string, options: ServiceOptions, output: Output): Promise<number> {
   return withDbwriters(options, async (_writer, signingSecret) => {
     const secret = await readSigningSecret(signingSecret);
@@ -119,7 +124,7 @@ export function showSecrets(node: string, options: ServiceOptions, output: Outpu
     const line = secretsLine(secret.nodeSecrets, node);
     output.log(json ? JSON.stringify({ node, secretsLine: line }) : line);
     if (pendingSecrets(secret).has(node))
-      output.error('the last one is new: tokens are signed with it once the node takes it');
+      output.error('the last secret is pending: tokens are signed with it once the node accepts it');
     return EXIT_OK;
   });
 }

@@ -1,4 +1,4 @@
-/** Reads and changes the signing secret of token servers, in a file of this machine or in Secrets Manager. */
+/** Reads and updates the token servers' signing secret, in a local file or in Secrets Manager. */
 
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
@@ -14,14 +14,14 @@ const CHANGES_MAX = 5;
 
 /** @throws Error when the reference is missing, or the secret cannot be read. */
 export function readSigningSecret(reference: string): Promise<SigningSecret> {
-  if (reference === '') throw new Error("the nodes' secrets are needed: name them by --signing-secret");
+  if (reference === '') throw new Error("this command needs the nodes' secrets: pass --signing-secret");
   return readJsonSecret(reference, signingSecretSchema);
 }
 
 /**
- * Changes the secrets that a node shares with token servers, which read them again within half a minute.
- * @param change returns the same object to change nothing.
- * @returns the secret after the change.
+ * Updates the secrets that a node shares with the token servers, which reload them within 30 seconds.
+ * @param change returns its argument to leave the secret unchanged.
+ * @returns the updated secret.
  */
 export async function changeNodeSecrets(
   reference: string,
@@ -33,14 +33,14 @@ export async function changeNodeSecrets(
     const changed = change(before);
     if (changed === before) return before;
     const checked = signingSecretSchema.safeParse(changed);
-    if (!checked.success) throw new Error(`${node} can have no secret: ${z.prettifyError(checked.error)}`);
+    if (!checked.success) throw new Error(`cannot store a secret for ${node}: ${z.prettifyError(checked.error)}`);
     await writeSigningSecret(reference, checked.data);
     const stored = await readSigningSecret(reference);
-    // Another operator may have read what was there before, and written since.
+    // Verify the write, because a concurrent read-modify-write by another operator may have overwritten it.
     if (isDeepStrictEqual(datedSecrets(stored.nodeSecrets, node), datedSecrets(changed.nodeSecrets, node)))
       return stored;
   }
-  throw new Error('others change the secrets of nodes at the same time: try again');
+  throw new Error('the node secrets were modified concurrently: try again');
 }
 
 async function writeSigningSecret(reference: string, secret: SigningSecret): Promise<void> {

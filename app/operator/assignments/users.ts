@@ -1,4 +1,4 @@
-/** What `picl-idp users` does. */
+/** Implements the `picl-idp users` subcommands. */
 
 import { keptUser, parseAccountUser } from '../../assignments/account-users.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
@@ -7,7 +7,7 @@ import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAULT, EXIT_OK, type Output } from '../options.ts';
 import { openNodes, printAnswer, type ServiceOptions } from './answers.ts';
 
-/** How services know an account of ours. */
+/** Matches the service user id of an account: UID@HOST. */
 const OF_ACCOUNT = /^[0-9a-f]{32}@/i;
 
 export function showUser(typed: string, options: ServiceOptions, output: Output): Promise<number> {
@@ -20,7 +20,7 @@ export function showUser(typed: string, options: ServiceOptions, output: Output)
     const { uid, node, generation, keysChangedAt, retired } = user;
     output.log(`address    ${email}`);
     output.log(`number     ${uid}`);
-    output.log(`node       ${node ?? 'none: the next sign-in gives one'}`);
+    output.log(`node       ${node ?? 'none: assigned at the next sign-in'}`);
     output.log(`password   ${retired ? 'none: retired' : timeText(generation)}`);
     output.log(`keys       ${timeText(keysChangedAt)}`);
     for (const one of kept) output.log(`kept       set ${one.set}: number ${one.uid}, address ${one.address}`);
@@ -28,7 +28,7 @@ export function showUser(typed: string, options: ServiceOptions, output: Output)
   });
 }
 
-/** The data sets of a user that a move of the server has kept. */
+/** Lists the user's data sets that were kept when the server's URL changed. */
 async function keptData(
   writer: NodeWriter,
   { service, email }: { readonly service: string; readonly email: string },
@@ -60,10 +60,10 @@ export function switchUser(
   });
 }
 
-/** A generation or time from a proof, readable when it is a time. */
+/** Formats a credential's generation or timestamp as a date, if it is a valid one. */
 function timeText(ms: string): string {
   const date = new Date(Number(ms));
-  return ms === '0' || Number.isNaN(date.getTime()) ? `not told (${ms})` : `of ${date.toISOString()}`;
+  return ms === '0' || Number.isNaN(date.getTime()) ? `unknown (${ms})` : `of ${date.toISOString()}`;
 }
 
 export function pinUser(
@@ -78,14 +78,14 @@ export function pinUser(
   });
 }
 
-/** Moves a user to another node than the one that has the data now. When no other node is open, nothing changes. */
+/** Moves a user to another node. Changes nothing if no other node can accept users. */
 export function migrateUser(typed: string, options: ServiceOptions, output: Output): Promise<number> {
   const { service, json } = options;
   return withUser({ typed, options, output }, async (writer, email) => {
     const user = await writer.showUser({ service, email });
     if (user.outcome !== 'known' || user.retired)
       return printAnswer({ outcome: 'unknown-user' }, 'unassigned', { json, output, about: typed });
-    // A user who was taken off a node before gets a new one at the next sign-in.
+    // An already unassigned user gets a new node at the next sign-in.
     if (user.node === undefined)
       return printAnswer({ outcome: 'unassigned' }, 'unassigned', { json, output, about: typed });
     const { nodes } = await writer.listNodes({ service });
@@ -94,7 +94,7 @@ export function migrateUser(typed: string, options: ServiceOptions, output: Outp
       if (json) output.log(JSON.stringify({ outcome: 'no-other-node', node: user.node }));
       else
         output.error(
-          `no other node has room: ${typed} stays on ${user.node}, and nothing was changed. To have all data uploaded again there: picl-idp users pin ${typed} ${user.node}`,
+          `no other node has capacity: ${typed} stays on ${user.node}, and nothing was changed. To force a new upload to the same node: picl-idp users pin ${typed} ${user.node}`,
         );
       return EXIT_FAULT;
     }
@@ -114,7 +114,7 @@ export function retireUser(typed: string, options: ServiceOptions, output: Outpu
   );
 }
 
-/** Runs a function with the address by which services know the named user. */
+/** Resolves the argument to a service user id and passes it to `run`. */
 function withUser(
   { typed, options, output }: { readonly typed: string; readonly options: ServiceOptions; readonly output: Output },
   run: (writer: NodeWriter, email: string) => Promise<number>,
@@ -128,16 +128,16 @@ function withUser(
   });
 }
 
-/** Undefined for an address that nobody has, neither at the service nor as an e-mail address of an account. */
+/** @returns undefined if the address is neither a service user id nor an account's email address. */
 async function serviceAddress(
   writer: NodeWriter,
   { typed, service }: { readonly typed: string; readonly service: string },
 ): Promise<string | undefined> {
   if (OF_ACCOUNT.test(typed)) return typed.toLowerCase();
-  // Other issuers may attest plain e-mail addresses, which services then know.
+  // Other issuers may certify plain email addresses, which then serve as user ids.
   if ((await writer.showUser({ service, email: typed })).outcome === 'known') return typed;
   const found = await writer.findAccount({ email: typed }).catch((error: unknown) => {
-    // Dbwriters of an earlier release do not know this call: the address is used as typed.
+    // Dbwriters of earlier releases do not support this call, so use the address as given.
     if (error instanceof StoreUnavailable && !error.outcomeUnknown) return { outcome: 'found', email: typed } as const;
     throw error;
   });

@@ -1,4 +1,4 @@
-/** The accounts of a restored box: whether the folder has newer ones, and else the end of everything that gives access. */
+/** Checks the accounts database during backup and restore, and revokes the credentials in a restored copy. */
 
 import { DatabaseSync } from 'node:sqlite';
 import { SealBroken, type SealingKeyring } from '../../accounts/sealing.ts';
@@ -10,7 +10,7 @@ import { hasTables, isSound } from './databases.ts';
 
 export const ACCOUNT_TABLES = ['kysely_migration', 'accounts', 'users'];
 
-/** Whether accounts are undamaged, of a release that this one can follow, and the ones that a backup was made of. */
+/** Whether the database is intact, has a supported schema, and is the source of the backed-up `copy`. */
 export async function isSameStore(file: string, copy: string): Promise<boolean> {
   if (!isSound(file) || !hasTables(file, ['kysely_migration']) || madeAt(file) !== madeAt(copy)) return false;
   return hasKnownSchema(file);
@@ -30,7 +30,10 @@ export async function hasKnownSchema(file: string): Promise<boolean> {
   }
 }
 
-/** Decrypts every account. @returns their number, and the uids of those that the keyring does not open, whose users cannot sign in */
+/**
+ * Decrypts every account.
+ * @returns the account count, and the uids that the keyring cannot decrypt. Those users cannot sign in.
+ */
 export function openAccounts(
   file: string,
   keyring: SealingKeyring,
@@ -53,17 +56,17 @@ export function openAccounts(
   return { count, unopened };
 }
 
-/** When the first tables were made: a store that a box has made anew since has another time. */
+/** Returns the time of the first migration, which distinguishes a recreated database from the original. */
 function madeAt(file: string): string {
   using database = new DatabaseSync(file, { readOnly: true });
   return String(database.prepare('SELECT min(timestamp) AS time FROM kysely_migration').get()?.['time']);
 }
 
 /**
- * Ends every session, token and code: nobody knows which of them were ended after the backup. Passwords stay as they were, and so does the generation
- * of each account, with which its secrets are sealed.
+ * Revokes every session, token and code, because any of them may have been revoked after the backup. Passwords are
+ * unchanged. So are account generations, which are an input to the encryption of account secrets.
  * @param now ms since the epoch
- * @throws MigrationRefused when a newer release wrote the accounts
+ * @throws MigrationRefused if a newer release wrote the database
  */
 export async function endAllCredentials(file: string, now: number): Promise<void> {
   const { database, close } = openSqlite({ file, readOnly: false });
@@ -72,7 +75,7 @@ export async function endAllCredentials(file: string, now: number): Promise<void
     await database.transaction().execute(async (transaction) => {
       for (const table of ['sessions', 'oneTimeTokens'] as const)
         await transaction.updateTable(table).set({ deadAt: now }).where('deadAt', 'is', null).execute();
-      // Mails that wait have codes in them.
+      // Queued emails contain codes.
       for (const table of ['devices', 'deviceCommands', 'mails'] as const)
         await transaction.deleteFrom(table).execute();
     });
@@ -81,7 +84,7 @@ export async function endAllCredentials(file: string, now: number): Promise<void
   }
 }
 
-/** The numbers of all Sync users whose data are needed still. */
+/** Returns the uids of all Sync users whose data is still needed. */
 export function usersWithData(file: string): readonly number[] {
   using database = new DatabaseSync(file, { readOnly: true });
   const users = database.prepare('SELECT uid FROM users WHERE nodeid <> 0').all();

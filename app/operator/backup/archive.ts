@@ -1,4 +1,4 @@
-/** Writes and reads the `tar.gz` of a backup. Reading checks each entry's type, name and size before it writes anything of it. */
+/** Packs and unpacks a backup's `tar.gz`. Each entry's type, name and size are validated before it is extracted. */
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -24,7 +24,7 @@ import { makeFolder, type Owner } from './ownership.ts';
 import { readTar, TAR_END, type TarFile, tarHeader, tarPadding } from './tar.ts';
 
 const CHUNK_BYTES = 262_144;
-/** Most of a backup was encrypted by clients, and is text: it gets a quarter smaller, and no smaller with more effort. */
+/** A backup is mostly text-encoded ciphertext. Huffman coding saves a quarter, and higher levels save no more. */
 const COMPRESSION = { level: 1, strategy: constants.Z_HUFFMAN_ONLY, chunkSize: CHUNK_BYTES };
 /** Stops decompression bombs. Huffman coding alone reaches 8:1 at most; the rest is for backups that were compressed again. */
 const EXPANSION_MAX = 20;
@@ -36,8 +36,8 @@ const APPLE_DOUBLE = /(^|\/)\._[^/]*$/;
 const APPLE_DOUBLE_BYTES_MAX = 65_536;
 
 /**
- * The archive of some files of a folder, in their order.
- * @param onBytes is told how many bytes were read since the last call
+ * Streams an archive of the named files, in the given order.
+ * @param onBytes called with the number of bytes read since the previous call
  */
 export function packFiles(
   folder: string,
@@ -53,15 +53,15 @@ export function packFiles(
     }
     yield TAR_END;
   }
-  // An error destroys the last stream, and so reaches its reader.
+  // An error destroys the returned stream, so the consumer sees it.
   return pipeline(Readable.from(tar()), createGzip(COMPRESSION), () => undefined);
 }
 
 interface UnpackOptions {
   readonly source: Readable;
-  /** Of the folders that are created. */
+  /** The owner of any folders that are created. */
   readonly owner: Owner | undefined;
-  /** Is told how many bytes of the archive were read since the last call. */
+  /** Called with the number of archive bytes read since the previous call. */
   readonly onBytes: (bytes: number) => void;
 }
 
@@ -85,7 +85,7 @@ export async function unpackInto(folder: string, { source, owner, onBytes }: Unp
   } finally {
     source.destroy();
   }
-  if (contents === undefined) throw new BackupRefused('it is no backup of picl-idp');
+  if (contents === undefined) throw new BackupRefused('it is not a picl-idp backup');
   checkContents(contents, hashes);
   return contents;
 }
@@ -105,12 +105,12 @@ function checkIsExpected(
   if (seen.has(name)) throw new BackupRefused(`it has ${name} twice`);
   if (seen.size === FILES_MAX) throw new BackupRefused(`it has more than ${FILES_MAX} files`);
   if (contents !== undefined && contents.files[name] === undefined)
-    throw new BackupRefused(`${name} in it is not in its list of files`);
+    throw new BackupRefused(`it contains ${name}, which is not in its manifest`);
 }
 
 function checkEntry({ name, size }: Pick<TarFile, 'name' | 'size'>): void {
   const bytesMax = bytesMaxOf(name);
-  if (bytesMax === undefined) throw new BackupRefused(`it is no backup of picl-idp: it has a file ${quoted(name)}`);
+  if (bytesMax === undefined) throw new BackupRefused(`it is not a picl-idp backup: it has a file ${quoted(name)}`);
   if (size > bytesMax) throw new BackupRefused(`${name} in it has ${size} bytes, allowed: ${bytesMax}`);
 }
 
@@ -143,7 +143,7 @@ function decompressed(source: Readable, onBytes: (bytes: number) => void): Async
   return counted(gunzip, (bytes) => {
     unpacked += bytes;
     if (unpacked > EXPANSION_FREE_BYTES + EXPANSION_MAX * gunzip.bytesWritten)
-      throw new BackupRefused(`it is no backup of picl-idp: it expands to more than ${EXPANSION_MAX} times its size`);
+      throw new BackupRefused(`it is not a picl-idp backup: it expands to more than ${EXPANSION_MAX} times its size`);
   });
 }
 

@@ -1,4 +1,4 @@
-/** Makes a backup: copies the data, checks that the copy can be restored, and writes the archive. */
+/** Creates a backup: copies the data, checks that the copy can be restored, and writes the archive. */
 
 import { existsSync, type Stats, statSync } from 'node:fs';
 import { mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
@@ -26,7 +26,7 @@ export async function backUp(file: string, { data, json }: BackupOptions, output
   process.umask(0o077);
   const folder = resolve(data);
   const isPipe = file === PIPE;
-  // For a pipe, this only names the work folder.
+  // When writing to stdout, this path only determines the work folder.
   const target = isPipe ? join(tmpdir(), 'picl-idp-backup') : resolve(file);
   if (isPipe) refuseTerminalOutput();
   refuseStore(folder);
@@ -66,7 +66,7 @@ export async function backUp(file: string, { data, json }: BackupOptions, output
 }
 
 interface Copied extends CopiedFiles {
-  /** When the data were so, in ms since the epoch. */
+  /** The time of the snapshot, in ms since the epoch. */
   readonly madeAt: number;
   readonly summary: Summary;
 }
@@ -85,7 +85,7 @@ async function copyAll(
   const summary = await checkRestorable(copy);
   if (isInterrupted(folder) || inodes().join() !== before.join())
     throw new Error(`the databases in ${folder} were replaced during the backup: run it again`);
-  // Only now: a folder that knows this backup is as new as it, or newer.
+  // Record the id only after copying, so a folder that lists a backup is always at least as new as that backup.
   await rememberBackup(folder, id);
   await writeFile(join(copy, BACKUPS_FILE), await readFile(join(folder, BACKUPS_FILE)));
   const names = [BACKUPS_FILE, ...copied.names];
@@ -93,7 +93,7 @@ async function copyAll(
   return { madeAt, summary, leftOut: copied.leftOut, names: [CONTENTS_FILE, ...names] };
 }
 
-/** The file gets its name when it is complete and durable. @returns its size */
+/** Writes the archive, and renames it to the target once it is complete and durable. @returns its size in bytes */
 async function writeTarget(
   archive: AsyncIterable<Buffer>,
   { work, target }: { readonly work: string; readonly target: string },
@@ -108,14 +108,13 @@ async function writeTarget(
 }
 
 function refuseTarget(target: string): void {
-  if (existsSync(target) || isLink(target)) throw new Error(`${target} exists: no file is replaced`);
-  if (!existsSync(dirname(target))) throw new Error(`${dirname(target)}, where the file shall be, does not exist`);
+  if (existsSync(target) || isLink(target)) throw new Error(`${target} exists and will not be overwritten`);
+  if (!existsSync(dirname(target))) throw new Error(`the destination folder ${dirname(target)} does not exist`);
 }
 
-/** @throws Error for a folder without the data of a box, or with data that are not in files */
+/** @throws Error unless the folder holds the complete data of a box that uses SQLite */
 function refuseStore(folder: string): void {
-  if (isInterrupted(folder))
-    throw new Error(`a restore into ${folder} was interrupted: start its box, which completes it`);
+  if (isInterrupted(folder)) throw new Error(`a restore into ${folder} was interrupted: start the box to complete it`);
   for (const name of [...DATABASES, ...PLAIN_FOLDERS]) refuseBrokenLink(join(folder, name));
   // The box writes the `.expected` marker once it has a storage service.
   const hadRecords = ['-wal', '.expected'].some((suffix) => existsSync(join(folder, RECORDS_FILE + suffix)));
@@ -125,14 +124,14 @@ function refuseStore(folder: string): void {
     );
   const hasAccounts = existsSync(join(folder, ACCOUNTS_FILE));
   const hasRing = existsSync(join(folder, 'ring'));
-  // Who has tried both stores has old accounts there.
+  // A box that has been run with both stores may have a stale SQLite database.
   const usesRing = hasRing && (!hasAccounts || (isLocked(folder, 'box') && !isLocked(folder, ACCOUNTS_FILE)));
   if (hasAccounts && !usesRing) return;
   if (usesRing)
     throw new Error(`the box on ${folder} has its accounts in Cassandra, and only those in SQLite can be backed up`);
   if (existsSync(join(folder, 'secrets')))
     throw new Error(`${join(folder, ACCOUNTS_FILE)} is missing: put it back first`);
-  throw new Error(`no box has run on ${folder}: name its data folder by --data`);
+  throw new Error(`no box has run on ${folder}: specify the data folder with --data`);
 }
 
 function isLocked(folder: string, name: string): boolean {

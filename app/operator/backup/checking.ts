@@ -28,7 +28,7 @@ const CERTIFICATE = 'https/certificate.pem';
 
 export interface Summary {
   readonly accounts: number;
-  /** Accounts that the keyring does not open. A backup still protects the others. */
+  /** Accounts that the keyring cannot decrypt. A backup still protects the others. */
   readonly unopenedAccounts: number;
   /** Users that are assigned to a storage node. */
   readonly syncUsers: number;
@@ -80,7 +80,7 @@ export function flawOf({ accounts, unopenedAccounts }: Summary): BackupRefused |
   );
 }
 
-/** What an operator should know about a backup that passed the checks. */
+/** Returns notes for the operator about a backup that passed the checks. */
 export function notesOn({ syncUsers, hasRecords }: Summary): readonly string[] {
   if (hasRecords || syncUsers === 0) return [];
   return [

@@ -1,4 +1,4 @@
-/** What a backup may contain, and its manifest: the list of its files with their hashes. */
+/** The backup manifest, which lists each file with its hash, and the limits on a backup's contents. */
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
@@ -8,18 +8,18 @@ import { pipeline } from 'node:stream/promises';
 import * as z from 'zod';
 import { ACCOUNTS_FILE, DATABASES } from './layout.ts';
 
-/** The folders of a box whose files are copied as they are. */
+/** The folders whose files are copied unchanged. */
 export const PLAIN_FOLDERS = ['secrets', 'https'] as const;
-/** The ids of the backups that were made of a folder, one a line. */
+/** The file that lists the ids of a data folder's backups, one per line. */
 export const BACKUPS_FILE = 'backups';
 export const CONTENTS_FILE = 'contents.json';
-/** A box has about 15. */
+/** A typical box has about 15 files. */
 export const FILES_MAX = 256;
-/** Of a secret, a certificate or the manifest. Services read secrets of 64 KiB at most. */
+/** The size limit for a secret, a certificate or the manifest. Services read secrets of up to 64 KiB. */
 const SMALL_FILE_BYTES_MAX = 262_144;
-/** The ids of 500,000 backups. */
+/** Enough for the ids of 500,000 backups. */
 const BACKUPS_BYTES_MAX = 16_777_216;
-/** Raised when an older release could not read a backup rightly. */
+/** The format version. Increment it when older releases would misread a backup. */
 const FORMAT = 1;
 const QUOTED_CHARACTERS_MAX = 100;
 
@@ -29,7 +29,7 @@ const path = z.string().regex(/^(accounts\.sqlite|records\.sqlite|backups|(secre
 const contentsSchema = z.object({
   format: z.literal(FORMAT),
   id: z.string().regex(/^[0-9a-f]{32}$/),
-  /** When the data were so, in ms since the epoch. The maximum is that of `Date`. */
+  /** The time of the snapshot, in ms since the epoch, up to the largest valid `Date`. */
   madeAt: z.int().nonnegative().max(8.64e15),
   /** SHA-256 in hex, by path. */
   files: z.record(path, z.string().regex(/^[0-9a-f]{64}$/)),
@@ -41,9 +41,9 @@ export class BackupRefused extends Error {
   override readonly name = 'BackupRefused';
 }
 
-export const NOT_A_BACKUP = 'it is damaged, cut off, or no backup';
+export const NOT_A_BACKUP = 'it is damaged, truncated, or not a backup';
 
-/** The size limit of a file in a backup. @returns undefined for a path that a backup cannot have */
+/** Returns the size limit of a file in a backup, or undefined if the path is not allowed. */
 export function bytesMaxOf(file: string): number | undefined {
   if (DATABASES.includes(file)) return Number.POSITIVE_INFINITY;
   if (file === BACKUPS_FILE) return BACKUPS_BYTES_MAX;
@@ -56,7 +56,7 @@ export function quoted(text: string): string {
   return `"${text.slice(0, QUOTED_CHARACTERS_MAX).replace(/[^ -~]/g, escaped)}"`;
 }
 
-/** Writes the manifest of some files of a folder into it. */
+/** Hashes the named files and writes the manifest to the same folder. */
 export async function writeContents(
   folder: string,
   { id, madeAt, names }: Pick<BackupContents, 'id' | 'madeAt'> & { readonly names: readonly string[] },
@@ -65,7 +65,7 @@ export async function writeContents(
     throw new BackupRefused(`it has ${names.length} files, and a backup holds fewer than ${FILES_MAX}`);
   const files: Record<string, string> = {};
   for (const name of names) files[name] = await hashOf(join(folder, name));
-  // As strict as a restore will be.
+  // Validate with the same schema that a restore uses.
   const contents = contentsSchema.parse({ format: FORMAT, id, madeAt, files } satisfies BackupContents);
   await writeFile(join(folder, CONTENTS_FILE), `${JSON.stringify(contents, null, 2)}\n`, { mode: 0o600 });
 }
@@ -75,11 +75,14 @@ export function parseContents(text: string): BackupContents {
   try {
     const value: unknown = JSON.parse(text);
     const { success, data } = z.object({ format: z.int().gt(FORMAT) }).safeParse(value);
-    if (success) throw new BackupRefused(`a newer release made it, in format ${data.format}; this one reads ${FORMAT}`);
+    if (success)
+      throw new BackupRefused(
+        `a newer release created it in format ${data.format}; this release reads format ${FORMAT}`,
+      );
     return contentsSchema.parse(value);
   } catch (cause) {
     if (cause instanceof BackupRefused) throw cause;
-    throw new BackupRefused('its list of files is damaged');
+    throw new BackupRefused('its manifest is damaged');
   }
 }
 

@@ -1,4 +1,4 @@
-/** Copies all data of a box at one moment, while it runs. */
+/** Takes a consistent copy of a box's data while the box is running. */
 
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
@@ -11,26 +11,26 @@ import { ACCOUNTS_FILE, RECORDS_FILE, refuseBrokenLink } from './layout.ts';
 import { OLD_NODE_SECRETS } from './replacing.ts';
 
 const BUSY_MS_MAX = 5000;
-/** Copied between two looks at the progress: 16 MiB. */
+/** Pages copied between progress updates (16 MiB). */
 const PAGES_AT_ONCE = 4096;
 
-/** Entries of a data folder that are copied, or that a restore has no use for. */
+/** Entries of a data folder that are either backed up or not needed for a restore. */
 const KNOWN_NAMES = [...PLAIN_FOLDERS, BACKUPS_FILE, OPERATORS_FILE, OLD_NODE_SECRETS, 'logs', 'ring', 'lost+found'];
 const KNOWN_PATTERN = /^((accounts|records)\.sqlite|before-restore-|restore\.|\.)|\.(writer(-journal)?|new|probe)$/;
 
 export interface CopiedFiles {
-  /** Paths below the target. */
+  /** Paths relative to the target folder. */
   readonly names: readonly string[];
-  /** What the folder has besides: unknown files, and in `secrets` and `https` names, sizes and file types that a backup cannot have. */
+  /** Skipped files: unknown entries, and files in `secrets` and `https` with an unsupported name, size or type. */
   readonly leftOut: readonly string[];
 }
 
 /**
- * Copies the two databases as they were at the moment of the call, and then the secrets. Links are followed.
+ * Copies a snapshot of both databases, then the secrets. Follows symlinks.
  *
- * Records are seen first, and accounts some microseconds later: whoever has records is a user whom the accounts know. Secrets come last: the
- * keys with which a row was sealed are in them.
- * @param onPart is told how much more of the databases was copied; in all 1
+ * The records snapshot is taken just before the accounts snapshot, so every record belongs to a known user. Secrets are
+ * copied last, so they include the encryption key of every copied row.
+ * @param onPart called with each additional fraction of the databases that was copied. The fractions sum to 1.
  */
 export async function copyData(folder: string, target: string, onPart: (more: number) => void): Promise<CopiedFiles> {
   const names = [RECORDS_FILE, ACCOUNTS_FILE].filter((name) => existsSync(join(folder, name)));
@@ -63,12 +63,12 @@ export async function copyData(folder: string, target: string, onPart: (more: nu
   return { names, leftOut };
 }
 
-/** Opens a database whose content stays as it is now, whatever others write meanwhile. */
+/** Opens the database in a read transaction, which does not see later writes. */
 function openSnapshot(folder: string, name: string): DatabaseSync {
   let database: DatabaseSync | undefined;
   try {
     database = new DatabaseSync(join(folder, name), { readOnly: true, timeout: BUSY_MS_MAX });
-    // The first read, and not BEGIN, decides which moment it is.
+    // The snapshot starts at the first read, not at BEGIN.
     database.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
     return database;
   } catch (cause) {
@@ -86,7 +86,7 @@ async function copyFiles(
   const names: string[] = [];
   const leftOut: string[] = [];
   for (const entry of (await readdir(join(folder, name))).sort()) {
-    // A secret that is being written has another name until it is complete. Kubernetes keeps the targets of its links in `..data`.
+    // Skip partially written secrets (`.new`) and the `..data` folder that holds Kubernetes' symlink targets.
     if (entry.endsWith('.new') || entry.startsWith('..')) continue;
     const path = `${name}/${entry}`;
     if (await fitsIntoBackup(folder, path)) {

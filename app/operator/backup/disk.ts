@@ -1,4 +1,4 @@
-/** Room on a disk: asked for before long work, and explained when it ends. */
+/** Checks free disk space and explains disk-full errors. */
 
 import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { join } from 'node:path';
 /** `SQLITE_FULL` */
 const SQLITE_FULL = 13;
 
-/** @throws Error when the disk of a folder has fewer bytes free */
+/** @throws Error if the folder's disk has less than `bytes` free */
 export async function needRoom(folder: string, bytes: number): Promise<void> {
   const { bavail, bsize } = await statfs(folder);
   const free = bavail * bsize;
@@ -17,13 +17,13 @@ export async function needRoom(folder: string, bytes: number): Promise<void> {
     );
 }
 
-/** An error that says so when a disk was full, else the error as it is. */
+/** Wraps a disk-full error in a clearer message. Returns other errors unchanged. */
 export function explainFullDisk(error: unknown, folder: string): unknown {
   if (!(error instanceof Error)) return error;
   const { code, errcode } = error as { code?: unknown; errcode?: unknown };
   const isFull = code === 'ENOSPC' || errcode === SQLITE_FULL || /No space left|disk is full/.test(error.message);
   return isFull
-    ? new Error(`the disk of ${folder} is full, and nothing was left there${hintFor(folder)}`, { cause: error })
+    ? new Error(`the disk of ${folder} is full; partial files were removed${hintFor(folder)}`, { cause: error })
     : error;
 }
 

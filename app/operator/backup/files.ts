@@ -1,4 +1,4 @@
-/** Files of a box, as backups and restores have to treat them. */
+/** Temporary work folders for backups, and the list of backup ids in a data folder. */
 
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
@@ -12,12 +12,12 @@ import { giveTo, ownerOf, refuseReadOnly } from './ownership.ts';
 import { flushToDisk } from './replacing.ts';
 
 const ID_BYTES = 16;
-/** Beside the file of a backup while that is made. */
+/** Matches the hidden folder that exists next to a backup file while the backup runs. */
 const WORK_FOLDER = /^\..+\.[0-9a-f]{8}$/;
 const WORK_LOCK = 'picl-idp-backup';
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Runs a step, and cleans up however it ends, also on Ctrl-C. */
+/** Runs `step`, then calls `cleanUp`, also after an error or a termination signal. */
 export async function withCleanup<Value>(cleanUp: () => void, step: () => Promise<Value>): Promise<Value> {
   const leave = (signal: (typeof SIGNALS)[number]) => {
     try {
@@ -49,8 +49,9 @@ export async function withWorkFolder<Value>(target: string, step: (work: string)
 }
 
 /**
- * Removes what backups left beside their files when they were killed, or the machine failed: it holds copies of keys.
- * @param target the file that is to be made: what an earlier attempt left of it is known by its name, and of other files by the lock in it
+ * Removes the work folders of killed or crashed backups, because they hold copies of keys.
+ * @param target the backup file to create. Its leftovers are recognized by name, and those of other backups by their
+ * lock file.
  */
 async function removeLeftovers(target: string): Promise<void> {
   const folder = dirname(target);
@@ -64,14 +65,14 @@ async function removeLeftovers(target: string): Promise<void> {
     try {
       lockForWriting(join(left, WORK_LOCK))();
     } catch {
-      // A backup that is being made.
+      // The folder belongs to a running backup.
       continue;
     }
     await rm(left, { recursive: true, force: true });
   }
 }
 
-/** Locks the folder in which a backup is made, so that no other takes it for a leftover. @returns a function that ends this */
+/** Locks a work folder so that other backups do not remove it as a leftover. @returns a function that unlocks it */
 export function lockWork(folder: string): () => void {
   return lockForWriting(join(folder, WORK_LOCK));
 }
@@ -82,16 +83,16 @@ export function newBackupId(): string {
 
 /** Whether a backup was made of this folder, whose data is then at least as new as the backup. */
 export async function knowsBackup(folder: string, id: string): Promise<boolean> {
-  // Not by line: a power failure may have left the line before this id unfinished.
+  // Match a substring rather than a line, because a power failure may have truncated the previous line.
   return (await readFile(join(folder, BACKUPS_FILE), 'utf8').catch(ignoreMissing))?.includes(id) === true;
 }
 
-/** Remembers a backup in the folder that it was made of: 33 bytes each. */
+/** Records a backup's id in its source folder. Each entry takes 33 bytes. */
 export async function rememberBackup(folder: string, id: string): Promise<void> {
   refuseReadOnly(folder, BACKUPS_FILE);
   const file = realPathOf(join(folder, BACKUPS_FILE));
   const isNew = !existsSync(file);
-  // Appended, so that of two backups at the same time none is forgotten.
+  // Append, so that concurrent backups do not overwrite each other's ids.
   await appendFile(file, `${id}\n`, { mode: 0o600, flush: true }).catch((cause: unknown) => {
     throw new Error(`the backup cannot be recorded in ${file}, which a restore needs to keep newer accounts`, {
       cause,

@@ -23,9 +23,9 @@ export async function keyringIn(folder: string): Promise<SealingKeyring | undefi
 }
 
 /**
- * Newer accounts stay whenever either keyring opens them, so a lost keyring alone rolls nothing back.
- * Release 3c2abfa did not check its backups: one may lack the keyring, or have accounts that its keyring does not open.
- * @throws BackupRefused when no keyring opens any account
+ * Keeps newer accounts if either keyring decrypts them, so a lost keyring alone causes no rollback. Release 3c2abfa did
+ * not verify its backups, which may lack the keyring or contain accounts that it cannot decrypt.
+ * @throws BackupRefused if no keyring decrypts any account
  */
 export async function chooseKeyring(options: {
   readonly staging: string;
@@ -46,7 +46,7 @@ export async function chooseKeyring(options: {
   const opensNone = restored.count > 0 && restored.unopened.size === restored.count;
   for (const { from, keyring } of hasNewerAccounts ? candidates : []) {
     const { unopened } = openAccounts(join(folder, ACCOUNTS_FILE), keyring);
-    // The backup cannot help an account that does not open there either.
+    // Restoring cannot help an account that is also undecryptable in the backup.
     if ([...unopened].every((uid) => !opensNone && restored.unopened.has(uid)))
       return { from, opensNewerAccounts: true, warnings: warningsOn(unopened) };
   }

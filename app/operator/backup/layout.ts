@@ -1,4 +1,4 @@
-/** Where the files of a data folder really are: any of them may be a symbolic link, a mount point or read-only. */
+/** Resolves the real location of files in a data folder, any of which may be a symlink, a mount point or read-only. */
 
 import { accessSync, constants, existsSync, lstatSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';

@@ -1,11 +1,11 @@
-/** Progress of long work on a terminal, in per cent. */
+/** Shows the progress of a backup or restore on a terminal. */
 
 import type { progressLine } from '../options.ts';
 import { sizeText } from './disk.ts';
 
 /**
- * Makes a function that is told how much more was done, and prints each new per cent.
- * @param all how much there is to do, in the same unit; if it is unknown, bytes are printed in place of per cent
+ * Returns a callback that accumulates progress and prints the percentage whenever it changes.
+ * @param all the total, in the callback's unit. If it is undefined, the byte count is printed instead.
  */
 export function percentOf(
   line: Pick<ReturnType<typeof progressLine>, 'print'>,

@@ -1,9 +1,9 @@
 /**
- * The records of Firefox Sync, after a restore: changed so that each device compares all it has with them.
+ * Prepares restored Firefox Sync records so that every device performs a full sync.
  *
- * A device asks for what is newer than its last sync, and sends what has changed since. After a restore that is wrong: what it sent after the backup
- * is gone, and it would not send it again. But `meta/global`, a record that is not encrypted, has an id of the whole storage. A device that finds
- * another one there than it knows forgets how far it has synced, and merges: it takes what it lacks, and sends what the storage lacks.
+ * Devices normally sync incrementally, so they would never upload again the changes that a restore has lost. The
+ * unencrypted `meta/global` record holds a sync id for the user's whole storage. When that id changes, a device resets
+ * its sync state and merges its data with the server's in both directions.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -11,25 +11,28 @@ import type { DatabaseSync } from 'node:sqlite';
 import * as z from 'zod';
 import { inTransaction, openRecords } from '../../syncstorage/store/database.ts';
 
-/** 12 characters of base64url, as clients make them. */
+/** Encodes to 12 base64url characters, like the ids that clients generate. */
 const SYNC_ID_BYTES = 9;
 
 interface RestoredRecords {
-  /** The records of the backup. */
+  /** The records database from the backup. */
   readonly file: string;
-  /** Those that the folder has now; undefined where they are lost, or another box's. */
+  /** The folder's current records database, or undefined if it is lost or belongs to another box. */
   readonly newerFile: string | undefined;
-  /** Whether the folder keeps its accounts, which have followed every move of the storage node since the backup. */
+  /**
+   * Whether the folder's accounts are kept. They reflect every change of the storage node's address since the backup.
+   */
   readonly keepsAccounts: boolean;
-  /** The users whose data are needed still. */
+  /** The uids whose data is still needed. */
   readonly users: readonly number[];
   /** Hundredths of a second since the epoch. */
   readonly now: number;
 }
 
 /**
- * @returns how many users have no data since they deleted them after the backup
- * @throws RecordsRefused when a newer release wrote the records
+ * Merges newer state into the restored database, advances its timestamps and replaces its sync ids.
+ * @returns the number of users who get no data back because they deleted it after the backup
+ * @throws RecordsRefused if a newer release wrote the records
  */
 export function renewRecords({ file, newerFile, keepsAccounts, users, now }: RestoredRecords): number {
   using database = openRecords(file);
@@ -39,7 +42,7 @@ export function renewRecords({ file, newerFile, keepsAccounts, users, now }: Res
   const need = database.prepare('INSERT INTO needed (uid) VALUES (?)');
   return inTransaction(database, () => {
     for (const uid of users) need.run(uid);
-    // Uploads that were going on.
+    // Discard unfinished batch uploads.
     database.exec('DELETE FROM main.batches; DELETE FROM main.batchRecords');
     if (hasNewer) database.exec(FIND_KEPT);
     const deleted = hasNewer ? Number(database.prepare(FIND_DELETED).run().changes) : 0;
@@ -47,7 +50,7 @@ export function renewRecords({ file, newerFile, keepsAccounts, users, now }: Res
     if (hasNewer && keepsAccounts) {
       // A former address may belong to another node by now, whose users the next start would move to this one.
       database.exec('DELETE FROM main.addresses WHERE EXISTS (SELECT 1 FROM newer.addresses)');
-      // Accounts that were deleted or reset since stay so, and their tokens may be unexpired.
+      // Keep the revocations of accounts that were deleted or reset since, because their tokens may not have expired.
       database.exec('INSERT OR IGNORE INTO main.revokedUsers SELECT * FROM newer.revokedUsers');
     }
     if (hasNewer) database.exec(TAKE_TIMES);
@@ -59,20 +62,27 @@ export function renewRecords({ file, newerFile, keepsAccounts, users, now }: Res
 }
 
 /**
- * Users whose newer data stay, since the backup has none that a device could begin with: without `meta/global`, the first device that comes
- * deletes everything and sends what it has itself. Those who came after the backup are among them, or have new keys since.
+ * Selects the users whose current data is kept because the backup has no `meta/global` for them. Without that record,
+ * the first device to sync wipes the server and uploads its own data. This includes users who signed up or changed keys
+ * after the backup.
  */
 const FIND_KEPT = `INSERT INTO kept (uid) SELECT DISTINCT uid FROM newer.collections WHERE uid IN (SELECT uid FROM needed) AND uid NOT IN (
   SELECT uid FROM main.collections JOIN main.records ON collection = number WHERE name = 'meta' AND id = 'global')`;
-/** Users who have deleted everything since: their row has a later time, and nothing else is left. So it stays, and devices send what they have. */
+/**
+ * Selects the users who deleted all their data after the backup: they have a newer timestamp and no collections. Their
+ * storage stays empty until their devices upload again.
+ */
 const FIND_DELETED = `INSERT INTO kept (uid) SELECT uid FROM newer.users AS later JOIN main.users AS earlier USING (uid)
   WHERE later.modified > earlier.modified AND uid IN (SELECT uid FROM needed) AND uid IN (SELECT uid FROM main.collections)
   AND uid NOT IN (SELECT uid FROM newer.collections)`;
-/** Deletes as the service does: it removes the records themselves later. */
+/** Selects the collections to mark as deleted. As usual, the storage service removes their records later. */
 const DROPPED = 'uid IN (SELECT uid FROM kept) OR uid NOT IN (SELECT uid FROM needed)';
 const DROP_USERS = `INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE ${DROPPED};
   DELETE FROM main.collections WHERE ${DROPPED}`;
-/** No time is given to a user twice, whatever the clock says, and nobody's address is forgotten. */
+/**
+ * Carries over the service's addresses and each user's latest timestamp, so no timestamp is reused even if the clock is
+ * behind.
+ */
 const TAKE_TIMES = `INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM newer.addresses ORDER BY newer.addresses.rowid;
   INSERT INTO main.users (uid, modified) SELECT uid, modified FROM newer.users WHERE true
   ON CONFLICT (uid) DO UPDATE SET modified = max(modified, excluded.modified)`;
@@ -84,8 +94,8 @@ const TAKE_KEPT = `INSERT INTO main.collections (uid, name, modified)
     JOIN main.collections AS own ON own.uid = old.uid AND own.name = old.name WHERE old.uid IN (SELECT uid FROM kept)`;
 
 /**
- * Gives each restored collection a time that no device knows yet: whoever is in the middle of a sync is refused, and begins anew. Records keep their
- * times, except for those that describe the storage: devices compare them with what they have, and the newer one wins.
+ * Gives each restored collection a new timestamp, so that any sync in progress is rejected and restarts. Records
+ * outside `meta` and `crypto` keep their timestamps, because devices use them to resolve conflicts.
  */
 function raiseTimes(database: DatabaseSync, now: number): void {
   const restored = 'uid IN (SELECT uid FROM main.collections)';
@@ -109,7 +119,8 @@ function renewSyncIds(database: DatabaseSync): void {
     if (global === undefined) continue;
     const syncID = randomBytes(SYNC_ID_BYTES).toString('base64url');
     change.run(JSON.stringify({ ...global, syncID }), collection, 'global');
-    // Ids of single kinds of data, which count only beside the `meta/global` that they name. A desktop that finds no id for a kind deletes its records.
+    // The per-engine sync ids are valid only for the `meta/global` id that they reference. Desktop Firefox wipes an
+    // engine's records if it finds no id for that engine.
     const others = read(collection, 'syncids', syncIdsSchema);
     if (others?.globalSyncID === global.syncID)
       change.run(JSON.stringify({ ...others, globalSyncID: syncID }), collection, 'syncids');

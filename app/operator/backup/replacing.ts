@@ -1,12 +1,13 @@
 /**
- * Replaces the files of a data folder with restored ones: all of them or none, wherever the process is killed.
+ * Atomically replaces the files of a data folder with restored ones, even if the process is killed.
  *
- * The new files are staged in `restore.PID`. Renaming that folder to `restore.ready` commits the restore. Its files are then installed one by one,
- * by steps that can be repeated, so the next process that opens the data folder (the box or another restore) completes an interrupted restore.
- * Links and mounts stay as they are: each file is installed at its real path. A database that is a link is staged next to its target, on the disk
- * that has room for it, and the staging folder has a link to it.
+ * The new files are staged in `restore.PID`. Renaming that folder to `restore.ready` commits the restore. The files are
+ * then installed by idempotent steps, so the next process that opens the data folder (the box or another restore) can
+ * complete an interrupted restore. Symlinks and mounts are preserved, because each file is installed at its real path.
+ * A symlinked database is staged next to its target, on the disk that has space for it, and linked from the staging
+ * folder.
  *
- * Everything here is synchronous, so that a signal handler never runs between two steps.
+ * All operations are synchronous, so that a signal handler never runs between two steps.
  */
 
 import {
@@ -33,14 +34,14 @@ import { isRoot } from '../../platform/file-owner.ts';
 import { DATABASES, isLink, realPathOf, SIDE_FILE_SUFFIXES, writeMethodOf } from './layout.ts';
 import { giveTo, isReadOnly, makeFolder, type Owner, ownerOf, refuseReadOnly } from './ownership.ts';
 
-/** Tells the next start of a box that its storage service has an old secret, which may have been revoked. */
+/** Marker file for the next start: the storage service's secret came from a backup and may have been revoked. */
 export const OLD_NODE_SECRETS = 'old-node-secrets';
 const STAGING = /^restore\.\d+$/;
 const READY = 'restore.ready';
 const REPLACED = 'replaced';
 const COPY_BUFFER_BYTES = 1_048_576;
 
-/** Whether a restore waits to be completed: until then the folder has a mix of old and restored files. */
+/** Whether a committed restore is unfinished, in which case the folder has a mix of old and restored files. */
 export function isInterrupted(folder: string): boolean {
   return existsSync(join(folder, READY));
 }
@@ -59,13 +60,13 @@ export function startStaging(folder: string): string {
   return staging;
 }
 
-/** Takes a file out of a staged restore: the data folder keeps its own. */
+/** Removes a file from the staged restore, so that the data folder keeps its current version. */
 export function unstage(staging: string, name: string): void {
   rmSync(realPathOf(join(staging, name)), { force: true });
   rmSync(join(staging, name), { force: true });
 }
 
-/** Removes what was staged and not committed: it includes copies of keys. */
+/** Removes uncommitted staging folders, which contain copies of keys. */
 export function discardStaging(folder: string): void {
   const staged = readdirSync(folder).filter((name) => STAGING.test(name));
   const remote = isInterrupted(folder) ? [] : linkedDatabases(folder).map((name) => remoteStagingOf(folder, name));
@@ -215,7 +216,7 @@ function filesBelow(folder: string): readonly string[] {
     .sort();
 }
 
-/** Where the file that a staged one replaces is kept. */
+/** Returns the path to which the old version of a staged file is moved. */
 function asideOf(staging: string, name: string): string {
   const staged = join(staging, name);
   return join(isLink(staged) ? dirname(readlinkSync(staged)) : staging, REPLACED, name);

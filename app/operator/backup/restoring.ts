@@ -1,4 +1,6 @@
-/** Restores a backup: checked first, put into its place as a whole, and without anything that was taken from people since. */
+/**
+ * Implements `picl-idp restore`: validates a backup and installs it atomically, without reviving revoked credentials.
+ */
 
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -85,14 +87,14 @@ async function restoreInto(
   }
 }
 
-/** A link to a lost file is restored at its target, but the folder of that target must exist. */
+/** Fails if a symlink points into a missing folder. A symlink to a merely missing file is restored at its target. */
 function refuseMissingVolumes(folder: string): void {
   for (const path of [folder, ...PLAIN_FOLDERS.map((name) => join(folder, name))]) refuseBrokenLink(path);
   for (const path of DATABASES.map((name) => join(folder, name)))
     if (isLink(path) && !existsSync(dirname(realPathOf(path)))) refuseBrokenLink(path);
 }
 
-/** Locks the folder and its accounts. @throws Error while a box or a dbwriter uses them */
+/** Locks the folder and the accounts database. @throws Error if a box or a dbwriter is using them */
 function lockFolder(folder: string): () => void {
   const owner = ownerOf(folder);
   const unlocks: (() => void)[] = [];
@@ -107,20 +109,20 @@ function lockFolder(folder: string): () => void {
     }
   } catch (cause) {
     unlock();
-    if (cause instanceof LockHeld) throw new Error(`a box runs on ${folder}: stop it first`, { cause });
+    if (cause instanceof LockHeld) throw new Error(`a box is running on ${folder}: stop it first`, { cause });
     throw new Error(`${folder} cannot be locked: run this as the service's user or with sudo`, { cause });
   }
   return unlock;
 }
 
 interface Prepared extends StagedSecrets {
-  /** `kept`: the folder had newer ones. `restored`: everybody signs in anew. */
+  /** `kept`: the folder had newer accounts. `restored`: all users must sign in again. */
   readonly accounts: 'kept' | 'restored';
-  /** How many users have deleted all their Sync data since, and get none back. */
+  /** The number of users whose Sync data is not restored because they deleted it after the backup. */
   readonly usersWithDeletedData: number;
 }
 
-/** Changes the unpacked data into what the folder shall have; what stays as it is there is removed from them. */
+/** Turns the unpacked backup into the files to install, and unstages those that the folder keeps. */
 async function prepare(
   staging: string,
   { folder, contents }: { readonly folder: string; readonly contents: BackupContents },
@@ -128,14 +130,15 @@ async function prepare(
   const now = Date.now();
   const [accountsFile, recordsFile] = [join(folder, ACCOUNTS_FILE), join(folder, RECORDS_FILE)];
   const stagedAccounts = realPathOf(join(staging, ACCOUNTS_FILE));
-  // What is in the folder is newer than the backup, unless somebody has put an older copy there.
+  // The folder is newer than the backup, unless it has been replaced with an older copy.
   const isNewer = await knowsBackup(folder, contents.id);
   const hasNewerAccounts = isNewer && (await isSameStore(accountsFile, immutable(stagedAccounts)));
   const keyring = await chooseKeyring({ staging, folder, hasNewerAccounts });
   const areKept = keyring.opensNewerAccounts;
   if (!areKept) await endAllCredentials(stagedAccounts, now);
   const secrets = await stageSecrets({ staging, folder, isNewer, areKept, keepsKeyring: keyring.from === 'folder' });
-  // A box that had its records elsewhere has none in the backup. Those in the folder belong to users of other accounts, then.
+  // A box with external storage has no records in its backup. Any records in the folder then belong to the replaced
+  // accounts.
   const hasRecords = contents.files[RECORDS_FILE] !== undefined || (!areKept && existsSync(recordsFile));
   const usersWithDeletedData = hasRecords
     ? renewRecords({
@@ -152,14 +155,14 @@ async function prepare(
   return { accounts: areKept ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData };
 }
 
-/** Says why accounts that the folder had were not kept. */
+/** Explains why the folder's existing accounts were replaced. */
 function rollbackWarnings(
   folder: string,
   { isNewer, hasNewerAccounts }: Record<'isNewer' | 'hasNewerAccounts', boolean>,
 ): readonly string[] {
   if (!existsSync(join(folder, ACCOUNTS_FILE))) return [];
   const ifKnown = hasNewerAccounts
-    ? 'no keyring opens all of them'
+    ? 'no keyring can decrypt all of them'
     : 'they were damaged, created from scratch, or changed by a newer release';
   const reason = isNewer ? ifKnown : `this backup is not listed in ${join(folder, BACKUPS_FILE)}`;
   return [
@@ -167,7 +170,7 @@ function rollbackWarnings(
   ];
 }
 
-/** The old content of a database that is a mount point is copied aside after the commit, when the disk must not run full. */
+/** Checks for space in advance, because a database that is a mount point is copied aside after the commit. */
 async function needRoomForMounted(folder: string, staging: string): Promise<void> {
   const replaced = DATABASES.filter((name) => existsSync(join(staging, name))).map((name) => join(folder, name));
   const mounted = replaced.filter((file) => writeMethodOf(file) === 'overwrite');
@@ -177,7 +180,7 @@ async function needRoomForMounted(folder: string, staging: string): Promise<void
   );
 }
 
-/** Whether records are undamaged, and of a release that this one can follow, to whose schema they are brought. */
+/** Whether the records database is intact and has a supported schema. Migrates it as a side effect. */
 function isReadable(file: string): boolean {
   if (!isSound(file)) return false;
   try {
@@ -200,23 +203,21 @@ function report({ folder, madeAt, replaced, ...prepared }: Restored): readonly s
   const { accounts, warnings, lostSecrets, oldNodeSecrets, usersWithDeletedData } = prepared;
   return [
     ...(accounts === 'kept'
-      ? [
-          `${folder} has the Sync data of ${madeAt}. Accounts, passwords and sessions are newer there, and stayed as they were.`,
-        ]
-      : [`${folder} has all data of ${madeAt}. Everybody signs in anew.`]),
+      ? [`${folder} has the Sync data of ${madeAt}. Its newer accounts, passwords and sessions were kept.`]
+      : [`${folder} has all data of ${madeAt}. All users must sign in again.`]),
     ...(usersWithDeletedData === 0
       ? []
       : [
-          `Users who have deleted all their Sync data since, and get none back: ${usersWithDeletedData}. A restore into a new folder has them.`,
+          `Users whose Sync data was not restored because they deleted it after the backup: ${usersWithDeletedData}. Restore into a new folder to recover it.`,
         ]),
-    ...(lostSecrets.length === 0 ? [] : [`It had lost ${lostSecrets.join(', ')}: that is back.`]),
+    ...(lostSecrets.length === 0 ? [] : [`Missing secrets were restored: ${lostSecrets.join(', ')}.`]),
     ...(oldNodeSecrets.length === 0
       ? []
       : [
-          'Storage nodes have the secrets of the backup, which may have been replaced since. The box makes a new one for its own storage service; for others, once it runs:',
+          'The storage node secrets come from the backup and may have been revoked since. The box rotates the secret of its built-in storage service. For other nodes, start the box and run:',
           ...oldNodeSecrets.map((node) => `  npx picl-idp secrets rotate ${node}`),
         ]),
     ...warnings,
-    ...replaced.map((path) => `What was there before is in ${path}: delete it once the service works.`),
+    ...replaced.map((path) => `The replaced files are in ${path}: delete it once the service works.`),
   ];
 }

@@ -1,4 +1,4 @@
-/** The secrets of a restored box: which ones of its folder stay, and which come back from the backup. */
+/** Chooses which secrets a restore keeps from the data folder and which it takes from the backup. */
 
 import { existsSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
@@ -13,7 +13,10 @@ import { OLD_NODE_SECRETS, unstage } from './replacing.ts';
 
 export const KEYRING = 'secrets/sealing-keyring.json';
 export const SIGNING_SECRET = 'secrets/token-signing.json';
-/** These sign certificates and access tokens. They never come back: new keys revoke everything that the old ones signed. */
+/**
+ * The keys that sign certificates and access tokens. They are regenerated rather than restored, which revokes
+ * everything that they signed.
+ */
 const SIGNING_KEYS = ['secrets/key-set.json', 'secrets/token-key-set.json'];
 
 interface SecretsOptions {
@@ -28,14 +31,14 @@ interface SecretsOptions {
 }
 
 export interface StagedSecrets {
-  /** Secrets that come back to accounts that were kept. */
+  /** Secrets that were missing from a folder whose accounts are kept, and are restored from the backup. */
   readonly lostSecrets: readonly string[];
-  /** Storage nodes whose secrets are those of the backup, where there are others than the box's own. */
+  /** Storage nodes whose secrets come from the backup. Empty if there is only the built-in storage service. */
   readonly oldNodeSecrets: readonly string[];
   readonly warnings: readonly string[];
 }
 
-/** Leaves only the secrets and certificates staged that are to be written to the folder. */
+/** Stages exactly the secrets and certificates that must be written to the folder. */
 export async function stageSecrets(options: SecretsOptions): Promise<StagedSecrets> {
   const { staging, folder, areKept, keepsKeyring } = options;
   makeFolder(join(staging, 'secrets'), ownerOf(folder));
@@ -98,9 +101,9 @@ function readOnlyWarning(name: string): string {
 }
 
 /**
- * Finds the storage nodes whose secrets come back, though they may have been replaced since because somebody knew them. The box gives its own storage
- * service another one when it starts; only then is it known which node that is.
- * @returns their addresses, where there are others than the box's own
+ * Flags the restored node secrets, which may have been rotated after a leak. The box rotates the secret of its built-in
+ * storage service at the next start, when it knows that service's address.
+ * @returns the node addresses, or none if there is only the built-in service
  */
 async function markOldNodeSecrets(
   staging: string,
@@ -108,7 +111,7 @@ async function markOldNodeSecrets(
 ): Promise<readonly string[]> {
   await writeFile(join(staging, OLD_NODE_SECRETS), '', { mode: 0o600 });
   const nodes = nodeSecrets.kind === 'listed' ? Object.keys(nodeSecrets.nodes) : [];
-  // A box with records has a storage service of its own.
+  // A records database means that one of the nodes is the built-in storage service.
   return nodes.length > (existsSync(join(staging, RECORDS_FILE)) ? 1 : 0) ? nodes : [];
 }
 
@@ -118,9 +121,9 @@ async function filesIn(staging: string, folder: string): Promise<readonly string
 }
 
 /**
- * Reads a secret whatever its mode is.
- * @returns undefined where it is missing or damaged
- * @throws for any other error: a file that this user cannot read is not lost
+ * Reads a secret file without checking its permissions.
+ * @returns undefined if the file is missing or corrupt
+ * @throws on any other error, so that an unreadable file is not treated as lost
  */
 export async function readSecretFile<Value>(file: string, schema: z.ZodType<Value>): Promise<Value | undefined> {
   return schema.safeParse(parsed(await readText(file))).data;

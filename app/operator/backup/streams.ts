@@ -1,4 +1,4 @@
-/** Where an archive comes from and goes to: a file, or for `-` standard input and output. */
+/** Opens a backup's source or destination: a file, or stdin and stdout for `-`. */
 
 import { fstatSync, fsyncSync } from 'node:fs';
 import { open } from 'node:fs/promises';

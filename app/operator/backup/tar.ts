@@ -82,7 +82,7 @@ function parseHeader(header: Buffer, extension: Extension): { type: string; name
   return { type, name, size };
 }
 
-/** What an extension header says about the next entry. */
+/** An extension header's overrides for the next entry. */
 interface Extension {
   readonly name?: string | undefined;
   readonly size?: number | undefined;

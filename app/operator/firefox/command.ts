@@ -1,4 +1,4 @@
-/** `picl-idp firefox`: the installed Firefox, with a profile that has its accounts here. */
+/** Defines `picl-idp firefox`, which opens Firefox with a profile that is configured for this service. */
 
 import { Command } from 'commander';
 import { serviceUrlOf } from '../options.ts';
@@ -6,15 +6,15 @@ import type { FirefoxOptions } from './open.ts';
 
 export function firefoxCommand(): Command {
   return new Command('firefox')
-    .description('Opens the installed Firefox where it signs in to Sync, with a profile that has its accounts here.')
-    .option('--url <url>', 'the accounts service (default: the box that runs on this machine)', serviceUrlOf)
-    .option('--data <folder>', 'data folder of a box that runs on this machine (default: data)')
+    .description('Opens the Sync sign-in page in the installed Firefox, with a profile that uses this service.')
+    .option('--url <url>', 'URL of the accounts service (default: the box running on this host)', serviceUrlOf)
+    .option('--data <folder>', 'data folder of a box running on this host (default: data)')
     .option(
       '--profile <folder>',
-      'a profile to make, or to use again (default: a new one, deleted when the browser ends)',
+      'profile to create or reuse (default: a temporary profile, deleted when the browser exits)',
     )
     .action(async (options: FirefoxOptions) => {
-      // Loaded only when run, so that the help of all commands comes at once.
+      // Imported lazily to keep `--help` fast.
       const { openFirefox } = await import('./open.ts');
       await openFirefox(options);
     });

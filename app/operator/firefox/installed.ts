@@ -1,4 +1,4 @@
-/** Where an installed Firefox is: on the PATH, or where its installers put it. */
+/** Finds the Firefox executable on the PATH or in the default install locations. */
 
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -15,7 +15,7 @@ interface Machine {
 
 const thisMachine = (): Machine => ({ platform: process.platform, environment: process.env, isProgram });
 
-/** @returns the path of the first Firefox found; undefined where there is none. */
+/** @returns the path of the first Firefox found, or undefined. */
 export function findFirefox({ platform, environment, isProgram }: Machine = thisMachine()): string | undefined {
   const onPath = (environment['PATH'] ?? '').split(delimiter).filter(Boolean);
   const suffix = platform === 'win32' ? '.exe' : '';

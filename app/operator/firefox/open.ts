@@ -1,4 +1,4 @@
-/** `picl-idp firefox`: checks that the server can serve a Firefox, then runs Firefox with its accounts at that server. */
+/** Implements `picl-idp firefox`: checks that the server supports Sync, then launches Firefox against it. */
 
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -11,7 +11,7 @@ import { accountPreferences, NO_GREETING } from './preferences.ts';
 import { runFirefox } from './run.ts';
 
 const ANSWER_MS_MAX = 5000;
-/** Where `npm start` has its folder, and where it serves, unless it is told otherwise. */
+/** The defaults of `npm start`. */
 const USUAL = { dataFolder: 'data', accountsUrl: 'http://127.0.0.1:9000' };
 const DISCOVERY = '/.well-known/fxa-client-configuration';
 
@@ -26,8 +26,8 @@ export async function openFirefox({ url, data, profile }: FirefoxOptions): Promi
   const certificatePem = certificateFile && (await readFile(certificateFile, 'utf8'));
   const { accountsUrl, tokensUrl } = await findService(asked, certificatePem);
   const program = findFirefox();
-  if (program === undefined) throw new Error(`there is no Firefox: ${HOW_TO_INSTALL[process.platform] ?? DOWNLOAD}`);
-  console.error(`Firefox has its accounts at ${accountsUrl}; this command ends with it.`);
+  if (program === undefined) throw new Error(`Firefox was not found: ${HOW_TO_INSTALL[process.platform] ?? DOWNLOAD}`);
+  console.error(`Firefox uses the accounts service at ${accountsUrl}; this command exits when Firefox does.`);
   await runFirefox({
     program,
     profileFolder: profile && resolve(profile),
@@ -42,7 +42,10 @@ const HOW_TO_INSTALL: Readonly<Partial<Record<NodeJS.Platform, string>>> = {
   linux: 'install the package firefox-esr (Debian) or firefox',
 };
 
-/** Finds the box by its folder; where none is named, also one that has its data elsewhere. @throws Error that says what to do. */
+/**
+ * Finds the box through its data folder. Without `--data`, falls back to the default URL.
+ * @throws Error that explains the fix.
+ */
 async function findBox(
   dataFolder: string | undefined,
 ): Promise<Pick<OperatorsFile, 'accountsUrl' | 'certificateFile'>> {
@@ -50,11 +53,11 @@ async function findBox(
   return readJsonSecret(`file:${join(folder, OPERATORS_FILE)}`, operatorsFileSchema).catch(async (cause: unknown) => {
     const { accountsUrl } = USUAL;
     if (dataFolder === undefined && (await findTokens(accountsUrl, undefined).catch(() => ''))) return { accountsUrl };
-    throw new Error(`no box has run on ${folder}: start one by npm start, or name a server by --url`, { cause });
+    throw new Error(`no box has run on ${folder}: start one with npm start, or pass --url`, { cause });
   });
 }
 
-/** Accepts the address of any page, and uses the service at its host. @throws Error as {@link findTokens} does */
+/** Tries the URL and then its origin, so the URL of any page works. @throws Error as {@link findTokens} does */
 async function findService(asked: string, authorityPem: string | undefined) {
   const { origin } = new URL(asked);
   try {
@@ -67,22 +70,22 @@ async function findService(asked: string, authorityPem: string | undefined) {
 }
 
 /**
- * Reads the discovery document, as Firefox does first.
- * @param authorityPem the authority that signed the server's certificate, where no public one did
+ * Fetches the discovery document, as Firefox does.
+ * @param authorityPem the private CA that signed the server's certificate, if any
  * @returns the URL of the token server.
- * @throws Error where Firefox could not sign in, or not sync
+ * @throws Error if Firefox would be unable to sign in or sync
  */
 async function findTokens(accountsUrl: string, authorityPem: string | undefined): Promise<string> {
   const dispatcher = new Agent({ connect: { ca: authorityPem } });
   const signal = AbortSignal.timeout(ANSWER_MS_MAX);
   const response = await fetch(accountsUrl + DISCOVERY, { dispatcher, signal }).catch((cause: unknown) => {
-    throw new Error(`nothing answers at ${accountsUrl}: does the box run?`, { cause });
+    throw new Error(`no response from ${accountsUrl}: is the box running?`, { cause });
   });
   const document: unknown = response.ok ? await response.json().catch(() => undefined) : undefined;
   if (typeof document !== 'object' || document === null || !('auth_server_base_url' in document))
-    throw new Error(`no accounts service is at ${accountsUrl}: ${DISCOVERY} answers ${response.status}`);
+    throw new Error(`no accounts service found at ${accountsUrl}: ${DISCOVERY} responded with ${response.status}`);
   const tokensUrl = 'sync_tokenserver_base_url' in document ? document.sync_tokenserver_base_url : undefined;
   if (typeof tokensUrl !== 'string' || tokensUrl.endsWith(NO_TOKEN_SERVER_PATH))
-    throw new Error(`${accountsUrl} names no token server, so that Firefox cannot sync`);
+    throw new Error(`${accountsUrl} has no token server, so Firefox cannot sync`);
   return tokensUrl;
 }

@@ -1,15 +1,15 @@
-/** The preferences by which Firefox uses a server of ours for its accounts, and how they are written to a profile. */
+/** Builds the preferences that point Firefox at this service, and writes them to a profile. */
 
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 export type Preferences = Readonly<Record<string, string | number | boolean>>;
 
-/** The preferences that name the accounts server, from which Firefox reads the rest. @param accountsUrl the public URL */
+/** Sets the accounts server, from which Firefox discovers all other URLs. @param accountsUrl the public URL */
 export function accountPreferences(accountsUrl: string): Preferences {
   return {
     'identity.fxaccounts.autoconfig.uri': accountsUrl,
-    // A preference that `about:config` does not list; Firefox needs it even on loopback.
+    // Firefox needs this hidden preference even on loopback.
     ...(accountsUrl.startsWith('http:') ? { 'identity.fxaccounts.allowHttp': true } : {}),
   };
 }
@@ -23,7 +23,7 @@ export const NO_GREETING: Preferences = {
   'termsofuse.bypassNotification': true,
 };
 
-/** Writes preferences that a profile has again at each start, whatever was changed in between. */
+/** Writes `user.js`, which Firefox reapplies on every start. */
 export async function writePreferences(profileFolder: string, preferences: Preferences): Promise<void> {
   const lines = Object.entries(preferences).map(
     ([name, value]) => `user_pref(${JSON.stringify(name)}, ${JSON.stringify(value)});\n`,

@@ -1,4 +1,4 @@
-/** Firefox as a process of ours: started with a profile, and waited for. */
+/** Runs Firefox as a child process with a given profile. */
 
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -8,22 +8,24 @@ import { join } from 'node:path';
 import { acceptCertificate, type ServerCertificate } from './certificate.ts';
 import { type Preferences, writePreferences } from './preferences.ts';
 
-/** Options to run beside another Firefox. On Windows the program that is started is not the browser, and would not wait for it. */
+/**
+ * Flags for starting a separate Firefox instance. On Windows, the launcher must also be told to wait for the browser.
+ */
 const ALONE = process.platform === 'win32' ? ['--no-remote', '--wait-for-browser'] : ['--no-remote'];
 const COMPLAINT_CHARACTERS_MAX = 1000;
 
 interface FirefoxRun {
   readonly program: string;
-  /** Unset: a new one, which is removed at the end. */
+  /** If undefined, a temporary profile is created and removed afterwards. */
   readonly profileFolder: string | undefined;
   readonly preferences: Preferences;
-  /** Unset: the profile accepts only certificates of public authorities. */
+  /** If undefined, the profile trusts only public CAs. */
   readonly certificate: ServerCertificate | undefined;
   /** The page that Firefox opens first. */
   readonly page: string;
 }
 
-/** Resolves when the browser has ended. @throws Error with its last output, when it failed */
+/** Resolves when the browser exits. @throws Error with the end of its stderr if it fails */
 export async function runFirefox(run: FirefoxRun): Promise<void> {
   const { program, profileFolder, preferences, certificate, page } = run;
   const folder = profileFolder ?? (await mkdtemp(join(temporaryFolder(), 'picl-idp-firefox-')));
@@ -37,7 +39,7 @@ export async function runFirefox(run: FirefoxRun): Promise<void> {
   }
 }
 
-/** Ubuntu's Firefox, a snap, sees no temporary files but its own. */
+/** Ubuntu's Firefox is a snap, which cannot access the system's temporary folder. */
 function temporaryFolder(): string {
   const ofSnap = join(homedir(), 'snap/firefox/common');
   return existsSync(ofSnap) ? ofSnap : tmpdir();
@@ -49,12 +51,12 @@ async function runToEnd(program: string, parameters: readonly string[]): Promise
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     complaint = (complaint + text).slice(-COMPLAINT_CHARACTERS_MAX);
   });
-  // A signal to this process ends the browser first: its profile can be removed only then.
+  // On a signal, stop the browser first, so that its profile can be removed.
   const end = () => void child.kill('SIGTERM');
   process.on('SIGINT', end).on('SIGTERM', end);
   try {
     const code = await new Promise<number | null>((resolve, reject) => child.on('error', reject).on('close', resolve));
-    if (code !== null && code !== 0) throw new Error(`${program} ended with ${code}: ${complaint.trim()}`);
+    if (code !== null && code !== 0) throw new Error(`${program} exited with code ${code}: ${complaint.trim()}`);
   } finally {
     process.off('SIGINT', end).off('SIGTERM', end);
   }

@@ -1,4 +1,4 @@
-/** `picl-idp keys`: the rotation of the keys that sign. */
+/** Defines `picl-idp keys`, which rotates the signing keys. */
 
 import { Command } from 'commander';
 import { jsonOption } from '../options.ts';
@@ -6,19 +6,19 @@ import type { KeySetOptions, StepName } from './rotation.ts';
 
 const STEPS: Readonly<Record<StepName, string>> = {
   show: 'Lists the keys and their states.',
-  prepare: 'Makes the next key; it is published as soon as the keysigners are restarted, and signs nothing yet.',
-  promote: 'Lets the next key sign, once it was published for 24 hours; the one before stays published.',
-  retire: 'Drops previous keys 48 hours after they signed last.',
+  prepare: 'Creates the next key. Keysigners publish it after a restart, but do not sign with it yet.',
+  promote: 'Activates the next key once it has been published for 24 hours. The previous key stays published.',
+  retire: 'Removes previous keys 48 hours after they stopped signing.',
 };
 
-/** @param others commands that its help lists before these. */
+/** @param others additional subcommands, listed first in the help. */
 export function keysCommand(...others: readonly Command[]): Command {
-  const keys = new Command('keys').description('Rotates the keys that sign, in a key set file.');
+  const keys = new Command('keys').description('Rotates the signing keys in a key set file.');
   for (const other of others) keys.addCommand(other);
   keys
     .command('create')
-    .description('Makes a key set file; never overwrites one.')
-    .requiredOption('--file <path>', 'the key set')
+    .description('Creates a key set file. Never overwrites an existing file.')
+    .requiredOption('--file <path>', 'key set file')
     .addOption(jsonOption())
     .action(async (options: KeySetOptions) => {
       const { createKeySetFile } = await import('./rotation.ts');
@@ -28,7 +28,7 @@ export function keysCommand(...others: readonly Command[]): Command {
     keys
       .command(name)
       .description(`${description} Restart the keysigners after each step.`)
-      .requiredOption('--file <path>', 'the key set')
+      .requiredOption('--file <path>', 'key set file')
       .addOption(jsonOption())
       .action(async (options: KeySetOptions) => {
         const { rotate } = await import('./rotation.ts');

@@ -1,4 +1,7 @@
-/** The ring's certificates: an authority for connections between nodes, one for connections of clients, and two certificates for each node. */
+/**
+ * Creates X.509 CAs and host certificates. Cassandra uses one CA for internode TLS and another for client TLS, so each
+ * node has two certificates.
+ */
 
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
@@ -6,28 +9,28 @@ import { loadX509 } from './x509.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const DAY_MS = 86_400_000;
-/** Longer than a ring lives, since changing an authority is a rotation of its own. */
+/** Longer than a cluster's expected life, because replacing a CA needs a separate rotation procedure. */
 const AUTHORITY_DAYS = 7300;
 const NODE_DAYS = 730;
-/** Clocks of machines may be behind ours. */
+/** Certificates are backdated to tolerate clock skew. */
 const BEFORE_NOW_MS = 3_600_000;
 const SERIAL_BYTES = 16;
 
-/** Certificates or a key. */
+/** PEM-encoded certificates or a private key. */
 const pem = z.string().max(8192).startsWith('-----BEGIN ');
 
-/** A certificate with its key, as secrets hold them. */
+/** A certificate and its private key, as stored in a secret. */
 export const certifiedKeySchema = z.strictObject({ certificatePem: pem, privateKeyPem: pem });
 export type CertifiedKey = z.infer<typeof certifiedKeySchema>;
 
 export interface RingNodeIdentity {
-  /** @default - it is known by its names alone */
+  /** The IP address to include in the certificate. @default - DNS names only */
   readonly address?: string;
   /** The names in the certificate; the first one is its subject. */
   readonly domainNames: readonly [string, ...string[]];
 }
 
-/** Makes an authority that signs machines' certificates and no further authority. @param name the authority's common name. */
+/** Creates a self-signed CA that can issue only leaf certificates. @param name the CA's common name. */
 export async function createAuthority(name: string, now: number, days = AUTHORITY_DAYS): Promise<CertifiedKey> {
   const x509 = await loadX509();
   const keys = await newKeys();
@@ -47,7 +50,7 @@ export async function createAuthority(name: string, now: number, days = AUTHORIT
   return { certificatePem: certificate.toString('pem'), privateKeyPem: await privatePem(keys.privateKey) };
 }
 
-/** Makes a machine's certificate, with which it serves and calls, under its address and its names, for two years. */
+/** Issues a two-year server and client certificate for a host's IP address and DNS names. */
 export async function createNodeCertificate(
   authority: CertifiedKey,
   { address, domainNames }: RingNodeIdentity,

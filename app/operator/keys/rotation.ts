@@ -1,4 +1,4 @@
-/** The rotation of the keys that sign, in a key set file. */
+/** Implements the signing key rotation steps on a key set file. */
 
 import { resolve } from 'node:path';
 import {
@@ -28,14 +28,14 @@ const STEPS: Readonly<Record<StepName, RotationStep>> = {
   retire: retirePreviousKeys,
 };
 
-/** Makes a key set file, which must not exist yet. */
+/** Creates a key set file. Fails if the file exists. */
 export async function createKeySetFile(options: KeySetOptions): Promise<void> {
   const keySet = await createKeySet(Date.now());
   await writeSecretFile(options.file, JSON.stringify(keySet), { replace: false });
   printKeys(keySet, options);
 }
 
-/** Takes one step of a rotation. */
+/** Applies one rotation step and prints the keys. */
 export async function rotate(name: StepName, options: KeySetOptions): Promise<void> {
   const before = await readJsonSecret(`file:${resolve(options.file)}`, keySetSchema);
   const after = await STEPS[name](before, Date.now());

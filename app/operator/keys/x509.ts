@@ -1,8 +1,8 @@
-/** The library for X.509 certificates, loaded only when it is used. */
+/** Lazily loads the X.509 library. */
 
 /**
- * The library's dependency injection calls these functions of the proposal for decorator metadata when it is loaded, and Node does not have
- * them. They would record the types of constructors' parameters, which the library does not need.
+ * Stubs for the decorator metadata API, which Node lacks. The library's dependency injection calls these functions on
+ * load, but does not need the constructor parameter types that they would record.
  */
 const METADATA = {
   getMetadata: () => undefined,
@@ -14,6 +14,6 @@ export async function loadX509() {
   for (const [name, value] of Object.entries(METADATA)) {
     if (!(name in Reflect)) Object.defineProperty(Reflect, name, { value, configurable: true, writable: true });
   }
-  // The default export: in a bundle, a CommonJS package that is loaded late has no other.
+  // In a bundle, a dynamically imported CommonJS package has only a default export.
   return (await import('@peculiar/x509')).default;
 }

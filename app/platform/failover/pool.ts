@@ -199,7 +199,7 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
   };
 
   const onFailure = ({ call, address, exchange }: Attempt, result: ExchangeResult) => {
-    // After a request was sent, the fault may be a target's and not the address's, so a probe decides.
+    // Once a request was sent, the failure may lie with a load balancer target rather than the address, so probe it.
     if (exchange.wasSent || isResponse(result)) addresses.suspect(address);
     else addresses.drop(address, result);
     if (!exchange.wasSent && addresses.hasOther(call.tried)) retrying.add(call);

@@ -1,8 +1,8 @@
-/** Reads and writes the Authorization header of Hawk requests. */
+/** Parses and formats the Hawk Authorization header. */
 
 export interface HawkHeader {
   readonly id: string;
-  /** Seconds since the epoch, as sent: the text is under the MAC. */
+  /** Seconds since the epoch. Kept as a string, because the MAC covers the exact text. */
   readonly ts: string;
   readonly nonce: string;
   readonly mac: string;
@@ -15,7 +15,7 @@ export interface HawkHeader {
 const HEADER_CHARACTERS_MAX = 4096;
 const NAMES = ['id', 'ts', 'nonce', 'mac', 'hash', 'ext', 'app', 'dlg'];
 const SCHEME = /^Hawk(?:\s+|$)/i;
-/** One attribute with the characters that it may hold, and the comma or the end after it. */
+/** Matches one `name="value"` attribute and its separator. */
 const ATTRIBUTE = /(\w+)="([ \w!#$%&'()*+,\-./:;<=>?@[\]^`{|}~]+)"\s*(?:,\s*|$)/y;
 const SECONDS = /^\d{1,15}$/;
 
@@ -25,15 +25,15 @@ export function isHawkHeader(value: string): boolean {
 }
 
 /**
- * Reads a Hawk header.
- * @returns undefined when it is malformed: unknown, doubled or missing attributes, forbidden characters, too long.
+ * Parses a Hawk header.
+ * @returns undefined if it is too long, or has invalid characters or unknown, duplicate or missing attributes.
  */
 export function parseHawkHeader(value: string): HawkHeader | undefined {
   const scheme = SCHEME.exec(value)?.[0];
   if (scheme === undefined || value.length > HEADER_CHARACTERS_MAX) return undefined;
-  // In the order of NAMES: an object with computed keys would cost more than the parsing.
+  // Indexed like NAMES, because an object with computed keys would cost more than the parsing.
   const values = new Array<string | undefined>(NAMES.length);
-  // Each request comes by here: one expression that goes on where it ended is faster than `matchAll`.
+  // Hot path: a sticky regular expression is faster than `matchAll`.
   ATTRIBUTE.lastIndex = scheme.length;
   while (ATTRIBUTE.lastIndex < value.length) {
     const match = ATTRIBUTE.exec(value);
@@ -47,7 +47,7 @@ export function parseHawkHeader(value: string): HawkHeader | undefined {
   return { id, ts, nonce, mac, hash, ext, app, dlg };
 }
 
-/** Writes a Hawk header. Values must be of the characters that {@link parseHawkHeader} accepts. */
+/** Formats a Hawk header. Values may contain only the characters that {@link parseHawkHeader} accepts. */
 export function writeHawkHeader({
   id,
   ts,

@@ -1,4 +1,4 @@
-/** The texts that Hawk authenticates. Pure, and free of Node, since browsers sign with it too. */
+/** Builds Hawk's normalized strings. Uses no Node APIs, because it also runs in browsers. */
 
 export interface HawkArtifacts {
   /** Seconds since the epoch. */
@@ -15,7 +15,7 @@ export interface HawkArtifacts {
   readonly dlg?: string | undefined;
 }
 
-/** The text under a request's MAC. @see Hawk 1.1, normalized request string */
+/** Returns the input to a request's MAC. @see Hawk 1.1, normalized request string */
 export function hawkNormalizedString(artifacts: HawkArtifacts): string {
   const { ts, nonce, method, resource, host, port, hash = '', ext = '', app, dlg = '' } = artifacts;
   const escapedExt = ext === '' ? '' : ext.replace(/\\/g, '\\\\').replace(/\n/g, '\\n');
@@ -23,7 +23,10 @@ export function hawkNormalizedString(artifacts: HawkArtifacts): string {
   return app === undefined ? head : `${head}${app}\n${dlg}\n`;
 }
 
-/** The text before the payload under a payload's hash; a line feed ends the payload. Parameters of the content type do not count. */
+/**
+ * Returns the prefix of the payload hash input, which continues with the payload and a line feed. Content type
+ * parameters are ignored.
+ */
 export function hawkPayloadPrefix(contentType: string): string {
   const [mediaType = ''] = contentType.split(';', 1);
   return `hawk.1.payload\n${mediaType.trim().toLowerCase()}\n`;

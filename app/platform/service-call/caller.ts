@@ -1,4 +1,7 @@
-/** Calls from one service to another: JSON over persistent connections, signed by Hawk with the payload's hash. */
+/**
+ * The client for service-to-service calls: JSON over persistent connections, signed with Hawk including the payload
+ * hash.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -12,7 +15,7 @@ import type { Log } from '../log.ts';
 import { currentRequestId, REQUEST_ID_HEADER } from '../request-id.ts';
 import type { PairSecrets } from '../secrets.ts';
 
-/** The other service is down, too slow, too busy, or its answer is invalid. */
+/** The downstream service is down, slow or overloaded, or sent an invalid response. */
 export class NeighbourUnavailable extends Error {
   override readonly name = 'NeighbourUnavailable';
   readonly retryAfterSeconds: number | undefined;
@@ -38,10 +41,11 @@ interface CallOptions {
 
 export interface ServiceCaller {
   /**
-   * @param options.returnsFailures returns 5xx answers that are JSON instead of throwing: a part of the call may have succeeded.
-   * @param options.requestId what the other service is told instead of the current request's id.
-   * @param options.idempotent the service may receive the call twice, so it is retried on another address even after it was sent.
-   * @throws NeighbourUnavailable within the time limit; also for any other 5xx answer.
+   * @param options.returnsFailures returns JSON 5xx responses instead of throwing, for calls that can partially
+   * succeed.
+   * @param options.requestId overrides the request id that is propagated.
+   * @param options.idempotent allows a retry on another address even after the call was sent.
+   * @throws NeighbourUnavailable on a timeout, a connection failure or any other 5xx response.
    */
   call(path: string, body: unknown, options?: CallOptions): Promise<ServiceAnswer>;
   /** Always idempotent. @throws NeighbourUnavailable */
@@ -52,15 +56,18 @@ export interface ServiceCaller {
 interface ServiceCallerOptions {
   readonly url: string;
   readonly secrets: PairSecrets;
-  /** Calls in flight, each on its own persistent connection, over all addresses of the service. */
+  /** Maximum in-flight calls across all addresses of the service. Each uses one persistent connection. */
   readonly connectionsMax: number;
-  /** Calls in flight and waiting; one more is refused at once. */
+  /** Maximum in-flight plus queued calls. Further calls are rejected immediately. */
   readonly callsMax: number;
-  /** For the call and its whole answer. */
+  /** Deadline for the call, including the response body. */
   readonly timeoutMs: number;
-  /** PEM file of the authority that signed the other service's certificate, where it is not a public one. */
+  /** PEM file of the CA that signed the service's certificate, if it is not a public CA. */
   readonly authorityFile?: string | undefined;
-  /** Address to connect to instead, for example the end of a tunnel: signature and certificate are still those of the URL's host. */
+  /**
+   * Overrides the address to connect to, for example with a tunnel endpoint. Signing and certificate checks still use
+   * the URL's host.
+   */
   readonly contact?: { readonly host: string; readonly port: number } | undefined;
   /** The default of a call's `idempotent` option. @default false */
   readonly idempotent?: boolean;
@@ -73,7 +80,10 @@ interface ServiceCallerOptions {
 const CONTENT_TYPE = 'application/json';
 const ANSWER_BYTES_MAX = 1_048_576;
 const NONCE_BYTES = 9;
-/** A silent address is dropped after one and a half probe timeouts, which must leave its calls time to succeed on another. */
+/**
+ * An unresponsive address is dropped after 1.5 probe timeouts. That must leave its calls enough time to succeed on
+ * another address.
+ */
 const PROBE_SHARE_OF_DEADLINE = 0.4;
 
 export function createServiceCaller(options: ServiceCallerOptions): ServiceCaller {
@@ -82,7 +92,7 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
   const { hostname } = target;
   const port = portOf(target);
   const key = Buffer.from(secrets.current.key, 'hex');
-  // Unique without new randomness for each call: a prefix of this process, and a counter.
+  // A random prefix plus a counter gives unique nonces without generating randomness for each call.
   const noncePrefix = randomBytes(NONCE_BYTES).toString('base64url');
   let nonces = 0;
   const pool = createFailoverPool({
@@ -125,7 +135,7 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
       idempotent = options.idempotent ?? false,
     }: CallOptions & { readonly body?: string } = {},
   ): Promise<ServiceAnswer> => {
-    if (calls >= callsMax) throw new NeighbourUnavailable(`more than ${callsMax} calls wait for ${path}`);
+    if (calls >= callsMax) throw new NeighbourUnavailable(`more than ${callsMax} calls are pending for ${path}`);
     calls += 1;
     try {
       const answer = await pool.request({
@@ -138,12 +148,12 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
       const { statusCode, headers } = answer;
       if (statusCode >= 500 && !returnsFailures) {
         const retryAfterSeconds = Number(headers['retry-after']) || undefined;
-        throw new NeighbourUnavailable(`${path} answered ${statusCode}`, { retryAfterSeconds });
+        throw new NeighbourUnavailable(`${path} responded with ${statusCode}`, { retryAfterSeconds });
       }
       return { statusCode, body: parseBoundedJson(answer.body.toString()) };
     } catch (cause) {
       if (cause instanceof NeighbourUnavailable) throw cause;
-      throw new NeighbourUnavailable(`${path} did not answer`, { cause });
+      throw new NeighbourUnavailable(`${path} did not respond`, { cause });
     } finally {
       calls -= 1;
     }

@@ -1,4 +1,4 @@
-/** Verifies calls from other services: the caller by its signature, and the body by its hash. */
+/** Verifies the Hawk signature and payload hash of service-to-service calls. */
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { type HawkHeader, parseHawkHeader } from '../hawk/header.ts';
@@ -7,7 +7,7 @@ import { parseJsonBody } from '../http-server.ts';
 import { adoptRequestId } from '../request-id.ts';
 import type { PairSecrets } from '../secrets.ts';
 
-/** Seconds that a caller's clock may differ from ours. Machines run chrony; more than this is a replay or a fault. */
+/** The allowed clock skew. Instances run chrony, so a larger skew indicates a replay or a broken clock. */
 const SKEW_SECONDS_MAX = 60;
 const EMPTY = Buffer.alloc(0);
 
@@ -19,7 +19,7 @@ export class CallRefused extends Error {
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** The raw bytes of the body, over which the hash is. */
+    /** The raw body, for verifying the payload hash. */
     rawBody?: Buffer;
   }
   interface FastifyContextConfig {
@@ -36,14 +36,14 @@ interface Caller {
 }
 
 interface ServiceCallVerifier {
-  /** The caller's name. From now on, the request has the id that the caller gives it. @throws CallRefused */
+  /** Verifies the request and adopts the caller's request id. @returns the caller's name. @throws CallRefused */
   verify(request: FastifyRequest): string;
 }
 
 /**
- * Prepares a server to verify calls; its JSON parser keeps the raw bytes.
- * @param url this service's URL as its callers configure it: host and port are under the MAC.
- * @param callers the secrets shared with each cluster that may call, by the cluster's name.
+ * Creates a verifier, and installs a JSON parser that keeps the raw body.
+ * @param url this service's URL as configured on its callers. The MAC covers its host and port.
+ * @param callers the shared secrets of each allowed caller, by service name.
  */
 export function createServiceCallVerifier(
   app: FastifyInstance,
@@ -72,7 +72,7 @@ export function createServiceCallVerifier(
   };
 }
 
-/** Whether the header's hash is that of the raw body. */
+/** Whether the header's payload hash matches the raw body. */
 function isPayloadOf({ hash }: HawkHeader, { rawBody: body = EMPTY, headers }: FastifyRequest): boolean {
   const contentType = body.length === 0 ? '' : (headers['content-type'] ?? '');
   return hash !== undefined && verifyHawkPayload(hash, { contentType, body });
@@ -88,11 +88,11 @@ function callersById(callers: Readonly<Record<string, PairSecrets>>): ReadonlyMa
   return new Map(entries);
 }
 
-/** Stores the raw bytes of a JSON body beside its value: a payload's hash is over the bytes. */
+/** Installs a JSON parser that also stores the body's bytes in `request.rawBody`. */
 export function keepRawBody(app: FastifyInstance): void {
   app.removeAllContentTypeParsers();
   app.decorateRequest('rawBody', undefined);
-  // Bodies of other types are refused, unless they are empty or the route ignores them.
+  // Reject other content types, unless the body is empty or the route ignores it.
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (request, body, done) => {
     const ignored = body.length === 0 || request.routeOptions.config.ignoresBody === true;
     done(ignored ? null : Object.assign(new Error('Unsupported Media Type'), { statusCode: 415 }), undefined);

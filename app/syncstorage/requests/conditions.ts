@@ -1,4 +1,4 @@
-/** Conditions on the time of the last change: how devices that write at the same moment do not overwrite each other. */
+/** Conditional request headers, which keep concurrent devices from overwriting each other's changes. */
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { FastifyRequest } from 'fastify';
@@ -6,9 +6,9 @@ import { badRequest, StorageRefused } from '../refused.ts';
 import { parseTime } from '../times.ts';
 
 /**
- * Holds a request to its conditions.
- * @param lastModified of the record, collection or store that is asked for; 0 for what does not exist
- * @throws StorageRefused 412 when it changed since; 304 when it did not, and is read
+ * Evaluates `X-If-Modified-Since` and `X-If-Unmodified-Since`.
+ * @param lastModified the timestamp of the requested record, collection or store, or 0 if it does not exist
+ * @throws StorageRefused 412 if the resource was modified, or 304 for a GET of an unmodified resource
  */
 export function checkConditions(
   { headers, method }: Pick<FastifyRequest, 'headers' | 'method'>,
@@ -17,11 +17,11 @@ export function checkConditions(
   const unmodifiedSince = readTime(headers, 'x-if-unmodified-since');
   const modifiedSince = readTime(headers, 'x-if-modified-since');
   if (unmodifiedSince !== undefined && modifiedSince !== undefined)
-    throw badRequest('X-If-Modified-Since and X-If-Unmodified-Since exclude each other');
+    throw badRequest('X-If-Modified-Since and X-If-Unmodified-Since are mutually exclusive');
   if (unmodifiedSince !== undefined && lastModified > unmodifiedSince)
-    throw new StorageRefused('it was changed since', { statusCode: 412, lastModified });
+    throw new StorageRefused('the resource was modified', { statusCode: 412, lastModified });
   if (method === 'GET' && modifiedSince !== undefined && lastModified <= modifiedSince)
-    throw new StorageRefused('it was not changed since', { statusCode: 304, lastModified });
+    throw new StorageRefused('the resource was not modified', { statusCode: 304, lastModified });
 }
 
 function readTime(headers: IncomingHttpHeaders, name: string): number | undefined {

@@ -17,7 +17,7 @@ export function checkJsonShape(text: string): void {
       values += 1;
       if (token[0] !== ',') depth += 1;
     }
-    if (depth < 0) throw badRequest('the body is no JSON', 'invalidRecord');
+    if (depth < 0) throw badRequest('the body is not JSON', 'invalidRecord');
     if (depth > BOUNDS.jsonDepth)
       throw badRequest(`the body is nested more than ${BOUNDS.jsonDepth} levels deep`, 'invalidRecord');
     // A field has up to two strings.

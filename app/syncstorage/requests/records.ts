@@ -1,4 +1,4 @@
-/** The bodies of uploads. */
+/** Parses and validates the records in upload bodies. */
 
 import { BOUNDS, LIMITS } from '../limits.ts';
 import { badRequest, StorageRefused } from '../refused.ts';
@@ -12,19 +12,19 @@ const TTL_MAX = 999_999_999;
 const FIELDS = new Set(['id', 'payload', 'sortindex', 'ttl', 'modified', 'collection']);
 const TYPES = ['application/json', 'text/plain', 'application/newlines'];
 const LINES = 'application/newlines';
-/** Sealed with no initialization vector: a client that sends keys so has sealed nothing. */
+/** Matches an all-zero IV, which means that the client did not encrypt its keys properly. */
 const UNSEALED = /"IV":\s*"AAAAAAAAAAAAAAAAAAAAAA=="/;
 
 /** The records of an upload. */
 export interface Upload {
   readonly accepted: readonly RecordChange[];
-  /** Why the others are refused, by their ids. */
+  /** The reason for each rejected record, by id. */
   readonly failed: ReadonlyMap<string, string>;
-  /** Of payloads that are accepted. */
+  /** Total size of the accepted payloads. */
   readonly bytes: number;
 }
 
-/** The type of a body without its parameters. @throws StorageRefused 415 */
+/** Returns the media type without parameters. @throws StorageRefused 415 */
 export function readContentType(header: string | undefined, { isList }: { isList: boolean }): string {
   const type = (header ?? TYPES[0] ?? '').split(';', 1)[0]?.trim().toLowerCase() ?? '';
   if (!TYPES.includes(type) || (type === LINES && !isList))
@@ -33,20 +33,20 @@ export function readContentType(header: string | undefined, { isList }: { isList
 }
 
 /**
- * Reads a list of records. One with a wrong field is refused alone; the others are stored.
- * @throws StorageRefused when the list as a whole cannot be read, or an id is missing or comes twice
+ * Parses a list of records. A record with an invalid field fails without affecting the others.
+ * @throws StorageRefused if the list is malformed, or an id is missing or duplicated
  */
 export function readUpload(body: string, { type, collection }: { type: string; collection: string }): Upload {
   checkJsonShape(body);
   const items = type === LINES ? readLines(body) : readJson(body);
-  if (!Array.isArray(items)) throw badRequest('the body is no list of records', 'invalidRecord');
+  if (!Array.isArray(items)) throw badRequest('the body is not a list of records', 'invalidRecord');
   if (items.length > BOUNDS.uploadRecords)
     throw badRequest(
       `the body has over ${BOUNDS.uploadRecords} records, allowed: ${LIMITS.max_post_records}`,
       'tooLarge',
     );
   const ids = items.map(idOf);
-  if (new Set(ids).size !== ids.length) throw badRequest('an id comes twice', 'invalidRecord');
+  if (new Set(ids).size !== ids.length) throw badRequest('duplicate record id', 'invalidRecord');
   const accepted: RecordChange[] = [];
   const failed = new Map<string, string>();
   let bytes = 0;
@@ -70,12 +70,12 @@ export function readUpload(body: string, { type, collection }: { type: string; c
   return { accepted, failed, bytes };
 }
 
-/** Reads one record, whose id stands in the path. @throws StorageRefused */
+/** Parses a single record whose id comes from the path. @throws StorageRefused */
 export function readOneRecord(body: string, { id, collection }: { id: string; collection: string }): RecordChange {
   checkJsonShape(body);
   const item = readJson(body);
   if (typeof item !== 'object' || item === null || Array.isArray(item))
-    throw badRequest('the body is no record', 'invalidRecord');
+    throw badRequest('the body is not a record', 'invalidRecord');
   const change = readRecord(item, { id, collection });
   if (typeof change === 'string') throw badRequest(change, 'invalidRecord');
   if (payloadBytes(change) > LIMITS.max_record_payload_bytes)
@@ -100,29 +100,29 @@ function readJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw badRequest('the body is no JSON', 'invalidRecord');
+    throw badRequest('the body is not JSON', 'invalidRecord');
   }
 }
 
-/** Any text: a record with a wrong id is refused alone, by that id. */
+/** Accepts any string, so that a record with an invalid id can be reported as failed under that id. */
 function idOf(item: unknown): string {
   const id = typeof item === 'object' && item !== null ? (item as { id?: unknown }).id : undefined;
   if (typeof id !== 'string') throw badRequest('a record has no id', 'invalidRecord');
   return id;
 }
 
-/** @returns what is wrong with the record, when something is */
+/** @returns the parsed record, or an error message */
 function readRecord(item: object, { id, collection }: { id: string; collection: string }): RecordChange | string {
   const { id: ownId, payload, sortindex, ttl } = item as Readonly<Record<string, unknown>>;
   const unknown = Object.keys(item).find((name) => !FIELDS.has(name));
   if (unknown !== undefined) return `unknown field ${unknown.slice(0, 32)}`;
-  // Null counts as not sent: older phones mean by it that a record does not end, and other clients send it as the id of a PUT.
+  // Treat null as absent. Older mobile clients send it to mean no expiry, and other clients send it as the id in a PUT.
   if (!isRecordId(id) || (ownId ?? id) !== id) return 'invalid id';
   if (!(payload === undefined || payload === null || typeof payload === 'string')) return 'invalid payload';
   if (!isAbsentOrWithin(sortindex, -SORTINDEX_MAX, SORTINDEX_MAX)) return 'invalid sortindex';
   if (!isAbsentOrWithin(ttl, 0, TTL_MAX)) return 'invalid ttl';
   if (collection === 'crypto' && UNSEALED.test(payload ?? ''))
-    throw badRequest('the keys are not sealed', 'invalidRecord');
+    throw badRequest('the keys are not properly encrypted', 'invalidRecord');
   return { id, payload: payload ?? undefined, sortindex: sortindex ?? undefined, ttl: ttl ?? undefined };
 }
 

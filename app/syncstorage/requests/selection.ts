@@ -1,4 +1,4 @@
-/** The parameters with which a client chooses records of a collection. */
+/** Parses the query parameters that filter, sort and page a collection's records. */
 
 import { badRequest } from '../refused.ts';
 import { ORDERS, type Order, type Position, type Selection } from '../store/lists.ts';
@@ -10,15 +10,15 @@ const ID = /^[ -~]{1,64}$/;
 
 export interface ListRequest {
   readonly selection: Selection;
-  /** Undefined: all records. Phones ask for no second page. */
+  /** Undefined means all records, because mobile clients never request a second page. */
   readonly limit: number | undefined;
-  /** How many records of the selection are left out at its start. */
+  /** The number of leading records to skip. */
   readonly skip: number;
-  /** Whole records in place of their ids. */
+  /** Whether to return full records instead of ids. */
   readonly isFull: boolean;
 }
 
-/** @throws StorageRefused for a value that no client of the protocol sends; unknown parameters are ignored. */
+/** Ignores unknown parameters. @throws StorageRefused for an invalid value. */
 export function readListRequest(query: URLSearchParams): ListRequest {
   const time = (name: string) => {
     const text = query.get(name);
@@ -45,11 +45,11 @@ export function readListRequest(query: URLSearchParams): ListRequest {
   };
 }
 
-/** @returns undefined without the parameter. @throws StorageRefused */
+/** @returns undefined if the parameter is absent. @throws StorageRefused */
 export function readIds(query: URLSearchParams): readonly string[] | undefined {
   const ids = query.get('ids')?.split(',');
   if (ids !== undefined && (ids.length > IDS_MAX || !ids.every(isRecordId)))
-    throw badRequest(`ids: got ${ids.length}, allowed: 1 to ${IDS_MAX} ids with commas between them`);
+    throw badRequest(`ids: got ${ids.length}, allowed: 1 to ${IDS_MAX} comma-separated ids`);
   return ids;
 }
 
@@ -65,11 +65,11 @@ function readOrder(text: string | null): Order {
 
 function readLimit(text: string | null): number | undefined {
   if (text === null) return undefined;
-  if (!COUNT.test(text)) throw badRequest(`limit: got "${text}", allowed: a whole number`);
+  if (!COUNT.test(text)) throw badRequest(`limit: got "${text}", allowed: a non-negative integer`);
   return Number(text);
 }
 
-/** A text for URLs that only we read. */
+/** Encodes a position as an opaque, URL-safe cursor. */
 export function writeOffset(position: Position): string {
   return Buffer.from(JSON.stringify(position)).toString('base64url');
 }
@@ -80,7 +80,7 @@ function readOffset(text: string | null): Position | undefined {
     const [value, id] = JSON.parse(Buffer.from(text, 'base64url').toString()) as unknown[];
     if (Number.isSafeInteger(value) && typeof id === 'string') return [value as number, id];
   } catch {
-    // Answered as any other text that is none of ours.
+    // Fall through to the error for invalid cursors.
   }
-  throw badRequest(`offset: got "${text}", allowed: a whole number, or what X-Weave-Next-Offset said`);
+  throw badRequest(`offset: got "${text}", allowed: a non-negative integer, or the value of X-Weave-Next-Offset`);
 }

@@ -1,4 +1,4 @@
-/** What clients ask before they read or write: which collections changed, and the limits. */
+/** The `/info/*` routes: collection timestamps, record counts, usage, quota and server limits. */
 
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { LRUCache } from 'lru-cache';
@@ -9,13 +9,13 @@ import { timeText } from '../times.ts';
 import type { StorageServerOptions, UserRequest, UserRoutes } from './routes.ts';
 
 const KIB = 1024;
-/** Half a KB each, unless a user has very many collections. */
+/** Size of the `/info/collections` cache. An entry takes about 500 bytes unless the user has many collections. */
 const KNOWN = { max: 5000, maxSize: 2_500_000 };
-/** Clients compare it as text, so it says that the limits never change. */
+/** The last-modified time of the limits. It is constant, because clients compare it as text. */
 const NEVER = 0;
 
 export function infoRoutes({ reader, quotaBytes }: StorageServerOptions): UserRoutes {
-  /** Answers about all of a user's data. */
+  /** Builds a route handler that is conditional on the user's last-modified time. */
   const about =
     (describe: (uid: number, modified: number) => string) =>
     (request: FastifyRequest, reply: FastifyReply, { uid }: UserRequest) => {
@@ -29,7 +29,7 @@ export function infoRoutes({ reader, quotaBytes }: StorageServerOptions): UserRo
     sizeCalculation: ({ text }) => text.length,
   });
   return {
-    // Each sync begins with it, and mostly nothing has changed since the last one.
+    // Cached, because every sync starts with this request and usually nothing has changed.
     'GET /info/collections': about((uid, modified) => {
       const before = known.get(uid);
       if (before?.modified === modified) return before.text;

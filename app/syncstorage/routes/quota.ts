@@ -17,7 +17,8 @@ interface QuotaQuestion {
 }
 
 /**
- * Makes room for an upload. It must run in the same turn as the write, so that concurrent uploads cannot share the room.
+ * Checks the quota and reclaims disk space for an upload. It must run in the same per-user job as the write, so that
+ * concurrent uploads cannot exceed the quota together.
  * @throws StorageRefused 403
  */
 export function* makeRoom(options: StorageServerOptions, question: QuotaQuestion): Steps {

@@ -1,4 +1,4 @@
-/** Reading records: one, or those of a collection. */
+/** Routes that read a single record or list a collection. */
 
 import { Readable } from 'node:stream';
 import type { FastifyRequest } from 'fastify';
@@ -11,7 +11,7 @@ import type { Steps } from '../store/steps.ts';
 import { timeText } from '../times.ts';
 import { collectionOf, idOf, queryOf, type RouteOptions, type UserRequest, type UserRoutes } from './routes.ts';
 
-/** How the records of a list are written: as JSON, or one in each line. */
+/** Delimiters of the two list formats: a JSON array and newline-delimited JSON. */
 const FORMS = {
   'application/json': { open: '[', between: ',', afterEach: '', close: ']' },
   'application/newlines': { open: '', between: '', afterEach: '\n', close: '' },
@@ -35,7 +35,7 @@ export function readingRoutes({ reader, report }: RouteOptions): UserRoutes {
       const target = { uid: user.uid, collection: collectionOf(request) };
       const lastModified = reader.collectionModified(target);
       checkConditions(request, lastModified);
-      // What changes while the list is sent is left out: it is newer than the response says.
+      // Exclude records that change during streaming, because they are newer than the response's `X-Last-Modified`.
       const older = Math.min(selection.older ?? Number.MAX_SAFE_INTEGER, lastModified + 1);
       const readUntil =
         (until?: Position): ReadPage =>
@@ -46,14 +46,15 @@ export function readingRoutes({ reader, report }: RouteOptions): UserRoutes {
       const isEmpty = limit === 0 || (skip > 0 && after === undefined);
       const last = isEmpty ? undefined : yield* lastWithin(read, after, limit);
       if (last !== undefined) reply.header('x-weave-next-offset', writeOffset(last));
-      // The list ends at that offset even if records expire or change meanwhile, or the next one would repeat some.
+      // Stop at the advertised offset even if records expire or change meanwhile. Otherwise the next page would repeat
+      // some.
       const list = createList(isEmpty ? () => NO_RECORDS : readUntil(last), { after, limit, isFull, type });
       const first = list.next();
       reply.header(LAST_MODIFIED, timeText(lastModified)).type(type);
-      // No client reads it, so that nobody waits until the rest is counted.
+      // Send the count only for a single page. No client reads it, so counting a longer list is not worth the delay.
       if (list.isDone) return reply.header('x-weave-records', list.count).send(first);
       const stream = streamOf(list, { first, user }).on('error', (error) => {
-        // Before the headers are sent, fastify answers with the error.
+        // If the headers have not been sent yet, Fastify sends the error response.
         if (!reply.raw.headersSent || user.slot.isReleased()) return;
         report({ request, reason: error.message, error: error instanceof StorageRefused ? undefined : error });
       });
@@ -90,7 +91,7 @@ interface ListOptions {
   readonly type: keyof typeof FORMS;
 }
 
-/** The text of a list, one page with each call of `next`. */
+/** Serializes a list incrementally. Each call to `next` returns one page. */
 function createList(read: ReadPage, { after: start, limit = Number.MAX_SAFE_INTEGER, isFull, type }: ListOptions) {
   const { open, between, afterEach, close } = FORMS[type];
   let after = start;
@@ -111,7 +112,7 @@ function createList(read: ReadPage, { after: start, limit = Number.MAX_SAFE_INTE
   return list;
 }
 
-/** Reads a page only when the client has taken the one before, so that a response holds one page however slow its client is. */
+/** Streams the list with backpressure, so that a response buffers only one page however slow the client is. */
 function streamOf(list: ReturnType<typeof createList>, start: { first: string; readonly user: UserRequest }): Readable {
   const { slot, inTurn } = start.user;
   function* nextText(): Steps<string> {

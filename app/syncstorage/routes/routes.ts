@@ -1,4 +1,4 @@
-/** What the routes of a user's data have in common. */
+/** Types and parameter parsers shared by the storage routes. */
 
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { ReportFailure } from '../failure-log.ts';
@@ -16,7 +16,7 @@ export interface StorageServerOptions {
   readonly writer: StorageWriter;
   readonly batches: Batches;
   readonly cleaner: Cleaner;
-  /** Undefined: a user may store any amount. */
+  /** The per-user quota, or undefined for no limit. */
   readonly quotaBytes: number | undefined;
 }
 
@@ -28,13 +28,13 @@ export interface RouteOptions extends StorageServerOptions {
 export interface UserRequest {
   readonly uid: number;
   readonly slot: Slot;
-  /** Runs further work in a later turn of the user, such as the next part of a long response. */
+  /** Schedules more work on the user's queue, such as the next page of a streamed response. */
   inTurn<Result>(work: () => Steps<Result>): Promise<Result>;
 }
 
 /**
- * Routes by method and path below a user's endpoint. Each is asked only for the user who signed the request, and in that user's turn:
- * no other request of the user runs until it returns. A route that may take long is a generator.
+ * Route handlers, keyed by method and path relative to the user's endpoint. A handler runs only for the authenticated
+ * user, and each user's requests are serialized. Long-running handlers are generators.
  */
 export type UserRoutes = Readonly<
   Record<string, (request: FastifyRequest, reply: FastifyReply, user: UserRequest) => FastifyReply | Steps<unknown>>
@@ -42,14 +42,14 @@ export type UserRoutes = Readonly<
 
 const COLLECTION = /^[\w.-]{1,32}$/;
 
-/** @throws StorageRefused 404 for what can be no collection */
+/** @throws StorageRefused 404 for an invalid collection name */
 export function collectionOf({ params }: FastifyRequest): string {
   const { collection = '' } = params as { collection?: string };
   if (!COLLECTION.test(collection)) throw new StorageRefused('no such collection', { statusCode: 404 });
   return collection;
 }
 
-/** @throws StorageRefused 404 for what can be no id */
+/** @throws StorageRefused 404 for an invalid record id */
 export function idOf({ params }: FastifyRequest): string {
   const { id = '' } = params as { id?: string };
   if (!isRecordId(id)) throw new StorageRefused('the path has an invalid record id', { statusCode: 404 });

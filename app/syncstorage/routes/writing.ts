@@ -1,4 +1,4 @@
-/** Writing and deleting records. */
+/** Routes that write and delete records. */
 
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { answerChange, answerJson, jsonObject } from '../answers.ts';
@@ -14,7 +14,7 @@ import { timeText } from '../times.ts';
 import { makeRoom } from './quota.ts';
 import { collectionOf, idOf, queryOf, type RouteOptions, type UserRequest, type UserRoutes } from './routes.ts';
 
-/** Headers by which a client may announce the size of an upload. */
+/** The optional headers that declare an upload's size, with their limits. */
 const ANNOUNCED = {
   'x-weave-records': LIMITS.max_post_records,
   'x-weave-bytes': LIMITS.max_post_bytes,
@@ -48,7 +48,7 @@ export function writingRoutes(options: RouteOptions): UserRoutes {
       const type = readContentType(request.headers['content-type'], { isList: true });
       const step = batchOf(queryOf(request));
       const upload = readUpload(takeText(request.body), { type, collection: target.collection });
-      // Parsing the largest upload takes as long as storing it.
+      // Yield to other users, because parsing the largest upload takes as long as storing it.
       yield;
       checkConditions(request, reader.collectionModified(target));
       const [why] = upload.failed.values();
@@ -109,16 +109,16 @@ export function writingRoutes(options: RouteOptions): UserRoutes {
 interface UploadStep {
   readonly target: UserCollection;
   readonly upload: Upload;
-  /** Undefined: the upload begins a batch, or is a whole. */
+  /** The batch id. Undefined if the upload starts a batch or is not batched. */
   readonly batch: string | undefined;
-  /** Whether all that was uploaded becomes visible with this request. */
+  /** Whether this request commits the uploaded records. */
   readonly isLast: boolean;
 }
 
 function batchOf(query: URLSearchParams): Pick<UploadStep, 'batch' | 'isLast'> {
   const [batch, commit] = [query.get('batch'), query.get('commit')];
   if (commit !== null && commit.toLowerCase() !== 'true') throw badRequest(`commit: got "${commit}", allowed: true`);
-  if (batch === null && commit !== null) throw badRequest('commit: not without batch');
+  if (batch === null && commit !== null) throw badRequest('commit: requires batch');
   const isNew = batch === null || batch === '' || batch.toLowerCase() === 'true';
   return { batch: isNew ? undefined : batch, isLast: batch === null || commit !== null };
 }
@@ -127,12 +127,12 @@ function checkAnnounced({ headers }: FastifyRequest): void {
   for (const [name, max] of Object.entries(ANNOUNCED)) {
     const text = headers[name];
     if (text === undefined) continue;
-    if (!/^\d{1,15}$/.test(String(text))) throw badRequest(`${name}: got "${text}", allowed: a whole number`);
+    if (!/^\d{1,15}$/.test(String(text))) throw badRequest(`${name}: got "${text}", allowed: a non-negative integer`);
     if (Number(text) > max) throw badRequest(`${name}: got ${text}, allowed: up to ${max}`, 'tooLarge');
   }
 }
 
 function checkTotal(records: number, bytes: number): void {
   if (records > LIMITS.max_total_records || bytes > LIMITS.max_total_bytes)
-    throw badRequest(`the batch has ${records} records and ${bytes} bytes: more than one may have`, 'tooLarge');
+    throw badRequest(`the batch has ${records} records and ${bytes} bytes, which exceeds the limit`, 'tooLarge');
 }

@@ -1,14 +1,17 @@
-/** The addresses of this storage node. There are several only until the box has moved its users to the current one. */
+/**
+ * Stores this storage node's public addresses. Former addresses are kept until the box has migrated its users to the
+ * current one.
+ */
 
 import type { DatabaseSync } from 'node:sqlite';
 
-/** Adds the current address. @returns all, the current one last */
+/** Records the current address. @returns all addresses, with the current one last */
 export function rememberAddress(database: DatabaseSync, address: string): readonly string[] {
   database.prepare('INSERT OR REPLACE INTO addresses (address) VALUES (?)').run(address);
   return readAddresses(database);
 }
 
-/** @returns all addresses, the latest one last */
+/** @returns all addresses, with the most recent one last */
 export function readAddresses(database: DatabaseSync): readonly string[] {
   return database
     .prepare('SELECT address FROM addresses ORDER BY rowid')
@@ -16,7 +19,7 @@ export function readAddresses(database: DatabaseSync): readonly string[] {
     .map(({ address }) => String(address));
 }
 
-/** Records the address to which a move begins, without making it the latest one. @returns all, the one that was in use last at the end */
+/** Records the target address of a move without making it current. @returns all addresses, with the current one last */
 export function announceAddress(database: DatabaseSync, address: string): readonly string[] {
   database
     .prepare('INSERT OR IGNORE INTO addresses (rowid, address) SELECT ifnull(min(rowid), 1) - 1, ? FROM addresses')
@@ -24,7 +27,7 @@ export function announceAddress(database: DatabaseSync, address: string): readon
   return readAddresses(database);
 }
 
-/** Ends a move: a former address may be given to another node from now on. */
+/** Completes a move by deleting the former addresses, which other nodes may then reuse. */
 export function forgetOtherAddresses(database: DatabaseSync, address: string): void {
   database.prepare('DELETE FROM addresses WHERE address <> ?').run(address);
 }

@@ -1,7 +1,7 @@
 /**
- * Batches: what a client uploads in several requests, and nobody sees before its last one. A batch is in one of these states:
- * - `open`: it takes records, and can be committed.
- * - `filling`: one request is being added in several steps. If that is interrupted, the batch cannot be used again.
+ * Batch uploads, which span several requests and stay invisible until they are committed. A batch's states are:
+ * - `open`: it accepts records and can be committed.
+ * - `filling`: a request is being added in several steps. An interruption leaves the batch unusable.
  * - `committed`: see commits.ts.
  * - `discarded`: the cleaner is deleting it.
  */
@@ -12,20 +12,20 @@ import { firstStepOf, inTransaction, type Steps } from './steps.ts';
 import type { RecordChange, UserCollection } from './writer.ts';
 
 const ID_BYTES = 16;
-/** How long a client may take for all of a batch. Hundredths of a second. */
+/** Time until an uncommitted batch expires: two hours, in hundredths of a second. */
 export const BATCH_LIFETIME = 2 * 360_000;
 
-/** What a record takes beside its payload, in the table and its indexes: any number of empty ones would fill a disk, too. */
+/** Table and index overhead per record. It counts toward the quota, so that empty records cannot fill the disk. */
 export const RECORD_BYTES = 200;
 /** `RECORD_BYTES` covers an id of this length. The schema's triggers have the same number. */
 export const SHORT_ID_BYTES = 16;
-/** What each further byte of an id takes: it is in the table and three indexes, whose pages are not full. */
+/** Disk cost of each additional id byte. The id is stored in the table and three indexes, whose pages are not full. */
 export const ID_BYTE_COST = 5;
 
-/** What a batch holds: records that came twice count twice. */
+/** The size of a batch. A record that was sent twice counts twice. */
 export interface BatchSize {
   readonly records: number;
-  /** Of payloads. */
+  /** Total payload size. */
   readonly bytes: number;
   /** The total by which ids exceed `SHORT_ID_BYTES`. */
   readonly idBytes: number;
@@ -45,11 +45,11 @@ export function bytesOnDisk({ records, bytes, idBytes }: BatchSize): number {
 
 export interface Batches {
   start(target: UserCollection): string;
-  /** How many batches of a user are on disk. */
+  /** Counts the user's stored batches. */
   count(uid: number): number;
-  /** @returns undefined for a batch that is unknown, committed, too old, or another user's or collection's */
+  /** @returns undefined if the batch is unknown, committed or expired, or belongs to another user or collection */
   sizeOf(batch: string, target: UserCollection): BatchSize | undefined;
-  /** Adds changes. Fields that came before and are not in them stay. @throws if the batch is discarded meanwhile */
+  /** Adds changes. Omitted fields keep their earlier values. @throws if the batch is discarded meanwhile */
   add(batch: string, changes: readonly RecordChange[]): Steps;
 }
 
@@ -97,7 +97,7 @@ export function createBatches(database: DatabaseSync, now: () => number): Batche
   };
 }
 
-/** @returns a function that adds changes to a batch: fields that came before and are not in them stay. It belongs in a transaction. */
+/** Returns a function that upserts changes into a batch, preserving omitted fields. Call it inside a transaction. */
 export function prepareBatchFilling(database: DatabaseSync): (batch: string, changes: readonly RecordChange[]) => void {
   const kept = (field: string) => `${field} = coalesce(excluded.${field}, batchRecords.${field})`;
   const insertRecord = database.prepare(

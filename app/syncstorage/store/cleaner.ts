@@ -1,4 +1,7 @@
-/** Deletes what nobody can read any more, in the pauses between requests: a few records at a time, since everybody waits meanwhile. */
+/**
+ * Removes expired and deleted records in the background. It works in small steps, because each step blocks all
+ * requests.
+ */
 
 import { performance } from 'node:perf_hooks';
 import type { DatabaseSync, SQLInputValue } from 'node:sqlite';
@@ -8,20 +11,23 @@ import { checkpointIfShort } from './checkpoints.ts';
 import { prepareCommitStep } from './commits.ts';
 import { firstStepOf, inTransaction, STEP_RECORDS, type Steps } from './steps.ts';
 
-/** Pages that are given back to the file system at once. SQLite searches its list of free pages for each. */
+/** Pages to release per incremental vacuum. SQLite searches its freelist for each page. */
 const PAGES_AT_ONCE = 64;
-/** 2 MiB. The next checkpoint truncates the file by all pages that were given back, and blocks the event loop in proportion. */
+/** 2 MiB. The next checkpoint truncates all released pages, and blocks the event loop in proportion to their number. */
 const TRUNCATED_PAGES_MAX = 512;
-/** Between two steps, so that requests come first. */
+/** Delay between steps, which gives requests priority. */
 const PAUSE_MS = 20;
 const EVERY_MS = 60_000;
-/** Above this utilization of the event loop, a step would fill the pause that a long request leaves for other users. */
+/**
+ * Cleanup is postponed above this event loop utilization, or it would use up the gaps that long requests leave for
+ * other users.
+ */
 const BUSY_UTILIZATION = 0.5;
-/** So that cleaning goes on under constant load. */
+/** Ensures that cleanup still progresses under constant load. */
 const POSTPONEMENTS_MAX = 25;
 
 export interface Cleaner {
-  /** Does the next step of cleaning. @returns whether there may be more */
+  /** Runs one cleanup step. @returns whether more work may remain */
   clean(): boolean;
   /** Removes the records of a user's deleted collections until that many bytes of quota are freed, or none is left. */
   reclaim(uid: number, bytes: number): Steps;
@@ -37,9 +43,9 @@ export function startCleaning(cleaner: Cleaner, log: Log, isBusy = createBusyChe
     try {
       if (postponements > 0 || cleaner.clean()) pauseMs = PAUSE_MS;
     } catch (error) {
-      log.error({ err: error }, 'deleted and expired records stay for now');
+      log.error({ err: error }, 'failed to clean up deleted and expired records');
     }
-    // The step's own time does not count.
+    // Reset the measurement, so that this step's time does not count as load.
     isBusy();
     timer = setTimeout(next, pauseMs);
   };
@@ -111,7 +117,7 @@ export function createCleaner(database: DatabaseSync, now: () => number): Cleane
   return {
     clean: () => {
       const isMore = inTransaction(database, () => [cleanExpired(), cleanAnyCollection(), cleanBatch()].includes(true));
-      // A commit is left over after a crash, until its user returns.
+      // Also finish commits that a crash interrupted. Otherwise they would wait for the user's next request.
       return isMore || applyCommitStep() || shrinkFile();
     },
     *reclaim(uid, bytes) {

@@ -13,12 +13,12 @@ import { firstStepOf, inTransaction, STEP_RECORDS } from './steps.ts';
 export const DELETION_TTL = -1;
 
 /**
- * An expired record counts as absent: a change of some fields must not bring the others back. It ends by the clock, ?1, as it does for readers:
- * the time of a change is later where the clock was put back.
+ * An expired record counts as absent, so a partial update must not revive its other fields. Expiry uses the wall clock
+ * (?1), as reads do. The change's timestamp can be later if the clock was set back.
  */
 const IS_EXPIRED = 'coalesce(records.expires <= ?1, 0)';
 const kept = (field: string) => `${field} = coalesce(excluded.${field}, iif(${IS_EXPIRED}, NULL, records.${field}))`;
-/** A new lifetime alone is no change that other devices need to hear of. */
+/** Changing only the ttl does not update `modified`, because other devices need not download the record again. */
 const UPDATE = `ON CONFLICT (collection, id) DO UPDATE SET ${['payload', 'sortindex', 'expires'].map(kept).join(', ')},
   modified = iif(excluded.payload IS NULL AND excluded.sortindex IS NULL AND NOT ${IS_EXPIRED}, records.modified, excluded.modified)`;
 
@@ -38,7 +38,7 @@ interface BatchRow {
   readonly row: number;
   readonly id: string;
   readonly ttl: number | null;
-  /** Of the new payload and the one that it replaces. */
+  /** Combined size of the new payload and the replaced one. */
   readonly bytes: number;
 }
 

@@ -1,4 +1,4 @@
-/** The file of the storage service: opened for its one writer, with the tables that this release needs. */
+/** Opens the storage service's SQLite database for its single writer, and migrates the schema. */
 
 import { DatabaseSync } from 'node:sqlite';
 import { prepareCommitStep } from './commits.ts';
@@ -6,19 +6,21 @@ import { inTransaction } from './steps.ts';
 
 export { inTransaction };
 
-/** Another process has a lock for the length of a backup's step at most. */
+/** Other processes hold a lock for at most one backup step. */
 const BUSY_MS_MAX = 5000;
 const CACHE_KIB = 8192;
 /** The write-ahead log is truncated to this size after a burst. */
 export const LOG_BYTES_KEPT = 16_777_216;
 
 /**
- * Each step runs once, in its order. One that has run anywhere never changes.
+ * Schema migrations. Each runs once, in order, and must never change after it has run anywhere.
  *
- * A user's row outlives the data, so that no time is given twice. Records belong to a collection by its number, which is never used again: a
- * collection is deleted by its own row, and its records later, a few at a time. A payload that was never sent is NULL, and read as empty.
- * Each collection knows how much is stored in it, with what has expired and is not deleted yet, so that a quota costs no reading.
- * The indexes have all that it takes to count and order records, so that payloads are read only for whoever gets them.
+ * A `users` row outlives the user's data, so that timestamps are never reused. Records reference their collection by a
+ * number that is never reused either, so deleting a collection removes one row and leaves its records to the cleaner. A
+ * payload that was never sent is stored as NULL and read as empty.
+ *
+ * Triggers maintain each collection's size, including expired records that are not yet deleted, so quota checks need no
+ * scan. The indexes cover counting and sorting, so payloads are read only to be returned.
  */
 const STEPS: readonly string[] = [
   `CREATE TABLE addresses (address TEXT PRIMARY KEY) STRICT;
@@ -86,15 +88,16 @@ export class RecordsRefused extends Error {
 }
 
 /**
- * Opens the file, or makes it.
- * @param finishesCommits whether batches that a crash or a snapshot caught half applied are applied now. The service does that per
- * user instead, so that it also starts on a full disk.
- * @throws RecordsRefused, and what SQLite throws
+ * Opens or creates the database.
+ * @param finishesCommits whether to finish batches that a crash or snapshot left partially applied. The service does
+ * that per user instead, so that it can start on a full disk.
+ * @throws RecordsRefused, or a SQLite error
  */
 export function openRecords(file: string, { finishesCommits = true } = {}): DatabaseSync {
   const database = new DatabaseSync(file, { timeout: BUSY_MS_MAX });
   try {
-    // FULL: an acknowledged write survives a crash of the machine. Incremental, before there is a table: space of deleted records is given back.
+    // FULL makes acknowledged writes survive a host crash. Incremental vacuum releases the space of deleted records,
+    // and must be enabled before the first table exists.
     database.exec(`PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
       PRAGMA journal_size_limit = ${LOG_BYTES_KEPT}; PRAGMA cache_size = -${CACHE_KIB}`);
     migrate(database, file);
@@ -114,7 +117,7 @@ function finishCommits(database: DatabaseSync): void {
 function migrate(database: DatabaseSync, file: string): void {
   const { user_version: done } = database.prepare('PRAGMA user_version').get() as { user_version: number };
   if (done > STEPS.length)
-    throw new RecordsRefused(`${file} has schema ${done}; this release knows those up to ${STEPS.length}`);
+    throw new RecordsRefused(`${file} has schema ${done}; this release supports versions up to ${STEPS.length}`);
   for (const [index, step] of STEPS.entries())
     if (index >= done) inTransaction(database, () => database.exec(`${step} PRAGMA user_version = ${index + 1}`));
 }

@@ -6,7 +6,10 @@ import type { DatabaseSync } from 'node:sqlite';
 import { LIMITS } from '../limits.ts';
 
 const MIB = 1_048_576;
-/** Room for the largest upload in both the write-ahead log and the file. Small writes reuse the log, and succeed on a full disk. */
+/**
+ * Free space for the largest upload in both the write-ahead log and the file. Small writes reuse the log, and succeed
+ * on a full disk.
+ */
 const FREE_BYTES_MIN = 8 * MIB;
 /** Limits the fsync calls that anonymous callers of the health check can cause. */
 const PROBE_EVERY_MS = 5000;

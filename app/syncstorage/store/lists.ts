@@ -2,9 +2,9 @@
 
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
 
-/** Of records that are read and sent in one go. A whole collection has no bound, and a payload is up to 2.5 MiB. */
+/** Limits the size of a page, because collections are unbounded and one payload can be 2.5 MiB. */
 const PAGE_CHARACTERS = 262_144;
-/** Index entries that one page looks at, whether or not they match: a filter may skip millions. */
+/** Maximum index entries scanned per page, matching or not. A filter could otherwise skip millions. */
 const PAGE_ENTRIES = 2000;
 
 export interface StoredRecord {
@@ -17,10 +17,10 @@ export interface StoredRecord {
 export const ORDERS = ['newest', 'oldest', 'index'] as const;
 export type Order = (typeof ORDERS)[number];
 
-/** Where a page ends: what the records are ordered by, and the id, by which those are ordered that are equal in it. */
+/** A keyset cursor: the sort value, and the record id as a tiebreaker. */
 export type Position = readonly [value: number, id: string];
 
-/** Which records of a collection, and in which order. */
+/** The filter and sort order of a collection read. */
 export interface Selection {
   readonly ids?: readonly string[];
   readonly newer?: number;
@@ -34,7 +34,7 @@ export interface Selection {
 export interface PageOptions {
   /** At least 1. */
   readonly limit: number;
-  /** Without payloads, records have their ids alone. */
+  /** If false, only ids are returned. */
   readonly withPayloads: boolean;
 }
 
@@ -48,12 +48,12 @@ export interface Page {
 interface Entry {
   readonly row: number;
   readonly id: string;
-  /** What it is ordered by. */
+  /** The sort value. */
   readonly value: number;
   readonly matches: 0 | 1;
 }
 
-/** A record without a sortindex comes last. An index has it in these words. */
+/** A record without a sortindex sorts last. This must match the expression in the `recordsByRank` index. */
 const RANK = 'ifnull(sortindex, -1000000000)';
 const SORTS: Readonly<Record<Order, { readonly value: string; readonly index: string; readonly isRising: boolean }>> = {
   newest: { value: 'modified', index: 'recordsByTime', isRising: false },

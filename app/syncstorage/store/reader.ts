@@ -1,4 +1,4 @@
-/** Reads of the storage service. */
+/** Read queries of the storage service. */
 
 import type { DatabaseSync } from 'node:sqlite';
 import { ID_BYTE_COST, RECORD_BYTES, SHORT_ID_BYTES } from './batches.ts';
@@ -8,28 +8,30 @@ import type { RecordChange, UserCollection } from './writer.ts';
 /** Index entries that are counted in one step. */
 const COUNTED_AT_ONCE = 10_000;
 
-/** A collection and the time of its last change. */
+/** A collection's name and last-modified time. */
 export interface CollectionState {
   readonly name: string;
   readonly modified: number;
 }
 
-/** Times are hundredths of a second since the epoch, and 0 for what does not exist. */
+/** Timestamps are in hundredths of a second since the epoch, and are 0 for missing resources. */
 export interface StorageReader {
-  /** When anything of the user changed last. */
+  /** The time of the user's most recent change. */
   userModified(uid: number): number;
   collections(uid: number): readonly CollectionState[];
   collectionModified(target: UserCollection): number;
   record(target: UserCollection, id: string): StoredRecord | undefined;
-  /** Live records by collection, counted one step per item. A large collection has several items, which add up. */
+  /**
+   * Counts unexpired records incrementally. A large collection yields several partial counts, which the caller sums.
+   */
   counts(uid: number): Iterable<readonly [name: string, count: number]>;
-  /** Bytes of payloads by collection, with what has expired within the last minute. */
+  /** Payload bytes per collection, including records that expired within the last minute. */
   usage(uid: number): ReadonlyMap<string, number>;
-  /** Bytes that a user takes up on the disk, with what is uploaded in open batches. */
+  /** The user's disk usage in bytes, including open batches. */
   storedBytes(uid: number): number;
-  /** Bytes of them that changes give back, together with those in their batch, since they take the place of stored records. */
+  /** The bytes that the changes and their batch would free by replacing stored records. */
   replacedBytes(target: UserCollection, changes: readonly RecordChange[], batch: string | undefined): number;
-  /** Records of a selection up to a limit, or as many as are read in one step. */
+  /** Reads matching records up to the limit or the size of one step. */
   page(target: UserCollection, selection: Selection, options: PageOptions): Page;
 }
 

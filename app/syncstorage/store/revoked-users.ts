@@ -1,14 +1,17 @@
-/** The uids that were replaced, or whose accounts were deleted: their uploads are refused for as long as a token may be unexpired. */
+/**
+ * Stores the uids of replaced users and deleted accounts, whose uploads are rejected until all their tokens have
+ * expired.
+ */
 
 import type { DatabaseSync } from 'node:sqlite';
 import { inTransaction } from './database.ts';
 
-/** The longest lifetime of a token, and two hours for clocks that differ, in hundredths of a second. */
+/** The maximum token lifetime plus two hours for clock skew, in hundredths of a second. */
 const REMEMBERED = (86_400 + 7200) * 100;
 
 export interface RevokedUsers {
   has(uid: number): boolean;
-  /** Also expires the users' open batches, which nobody can commit any more. */
+  /** Also expires the users' open batches, which can no longer be committed. */
   add(uids: readonly number[]): void;
 }
 

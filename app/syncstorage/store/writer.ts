@@ -1,16 +1,16 @@
-/** Writes of the storage service. Each has one time, later than all before it of the same user, and takes effect as a whole. */
+/** Write operations of the storage service. Each is atomic and gets a timestamp that strictly increases per user. */
 
 import type { DatabaseSync } from 'node:sqlite';
 import { createBatches, prepareBatchFilling } from './batches.ts';
 import { DELETION_TTL, prepareCommitStep, upsertSql } from './commits.ts';
 import { inTransaction, STEP_BYTES, type Steps } from './steps.ts';
 
-/** What a client sent of a record. A field that is undefined stays as it is. */
+/** A partial update of a record. Undefined fields are left unchanged. */
 export interface RecordChange {
   readonly id: string;
   readonly payload: string | undefined;
   readonly sortindex: number | undefined;
-  /** How long the record lives from now on, in seconds. */
+  /** Time to live from now, in seconds. */
   readonly ttl: number | undefined;
 }
 
@@ -20,24 +20,24 @@ export interface UserCollection {
 }
 
 /**
- * Times are hundredths of a second since the epoch; each write returns that of its change, which is durable by then.
- * A write that is too long for one step is left as a committed batch: run `finish` before the user's records are read or written again.
+ * Each write is durable when it returns its timestamp, in hundredths of a second since the epoch. A write that is too
+ * large for one step is stored as a committed batch, so run `finish` before accessing the user's records again.
  */
 export interface StorageWriter {
-  /** Adds and changes records. */
+  /** Inserts or updates records. */
   write(target: UserCollection, changes: readonly RecordChange[]): number;
   /** Commits an open batch. */
   commit(target: UserCollection, batch: string): number;
-  /** Deletes records of a collection, which stays. Unknown ids are ignored. */
+  /** Deletes records but keeps their collection. Unknown ids are ignored. */
   deleteRecords(target: UserCollection, ids: readonly string[]): number;
-  /** Deletes one collection of a user, or all. It needs no `finish`, before or after. */
+  /** Deletes one or all of a user's collections. Does not require `finish` before or after. */
   deleteCollections(uid: number, collection?: string): number;
   /** Applies the user's committed batch, if there is one. */
   finish(uid: number): Steps;
 }
 
 interface Change {
-  /** The clock, by which records expire. */
+  /** The wall-clock time, from which expiry is computed. */
   readonly clock: number;
   readonly time: number;
 }
@@ -74,7 +74,10 @@ export function createStorageWriter(database: DatabaseSync, now: () => number): 
   const fillBatch = prepareBatchFilling(database);
   const applyStep = prepareCommitStep(database);
   const committedUsers = database.prepare("SELECT uid FROM batches WHERE state = 'committed'");
-  /** Users who may have a committed batch, so that other requests need no query. Only this writer commits batches in the file. */
+  /**
+   * Users who may have a committed batch. This saves a query for all other users, and is safe because there is only one
+   * writer.
+   */
   const unfinished = new Set(committedUsers.all().map(({ uid }) => Number(uid)));
 
   const changeOf = (uid: number): Change => {

@@ -1,4 +1,6 @@
-/** Runs the shipped configuration of Caddy in a network of its own, and tells what clients and the service behind it saw. */
+/**
+ * Runs the shipped Caddyfile in a network namespace, and prints what the clients and stub services observed as JSON.
+ */
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -9,8 +11,8 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
 
-// A name leads here, and an authority of ours speaks ACME. Nothing of the configuration is another one but which authority is asked, and how
-// much is logged.
+// The host names resolve to loopback, and a local CA serves ACME. Only the CA and the log level differ from the shipped
+// configuration.
 const [folder = ''] = process.argv.slice(2);
 const SITE = 'accounts.dev.idp.example.org';
 const TOKENS_SITE = 'tokens.dev.idp.example.org';
@@ -30,7 +32,7 @@ interface Answer {
   readonly serialNumber: string | undefined;
 }
 
-/** What the service behind it was asked. */
+/** A request as the upstream service received it. */
 export interface Asked {
   readonly method: string;
   readonly url: string;
@@ -40,10 +42,10 @@ export interface Asked {
 export interface Observations {
   readonly redirected: Answer;
   readonly served: Answer;
-  /** What the token server answered, by its own name. */
+  /** The token server's response, requested through its own host name. */
   readonly token: Answer;
   readonly tokenAway: Answer;
-  /** What the storage service answered, by the name of the token server. */
+  /** The storage service's response, requested through the token server's host name. */
   readonly storage: Answer;
   readonly storageAway: Answer;
   readonly asked: Asked;
@@ -75,7 +77,7 @@ async function stop(child: ChildProcess): Promise<void> {
   await exit;
 }
 
-/** The authority: another Caddy, with what it brings along for that. */
+/** Starts a second Caddy as the ACME CA. */
 function startAuthority(): ChildProcess {
   const file = join(folder, 'authority.caddyfile');
   writeFileSync(
@@ -95,7 +97,7 @@ https://${AUTHORITY} {
   return startCaddy('authority', ['--adapter', 'caddyfile', '--config', file]);
 }
 
-/** The configuration as it is shipped, with the authority of this test in place of the public ones, and saying all that it could. */
+/** Writes the shipped configuration with the test CA and debug logging. */
 function writeConfiguration(): string {
   const env = {
     ...process.env,
@@ -109,7 +111,7 @@ function writeConfiguration(): string {
   const shipped = ['adapt', '--adapter', 'caddyfile', '--config', 'app/units/picl-idp.caddyfile'];
   const adapted = JSON.parse(execFileSync('caddy', shipped, { env, encoding: 'utf8' }));
   const [policy, ...others] = adapted.apps.tls.automation.policies;
-  if (others.length > 0) throw new Error('there must be one policy of certificates');
+  if (others.length > 0) throw new Error('expected exactly one certificate policy');
   const directory = `https://${AUTHORITY}:14000/acme/local/directory`;
   policy.issuers = [{ ...policy.issuers[0], ca: directory, trusted_roots_pem_files: [rootFile] }];
   adapted.logging.logs.default.level = 'DEBUG';
@@ -152,7 +154,7 @@ async function patiently<Value>(look: () => Promise<Value>): Promise<Value> {
     try {
       return await look();
     } catch (error) {
-      if (Date.now() > deadline) throw new Error(`not ready in time; it said:\n${log}`, { cause: error });
+      if (Date.now() > deadline) throw new Error(`Caddy was not ready in time; its log:\n${log}`, { cause: error });
       await wait(50);
     }
   }
@@ -191,7 +193,7 @@ async function observe(): Promise<Observations> {
   const lies = { 'x-forwarded-for': '203.0.113.9, 203.0.113.10', 'x-forwarded-proto': 'http' };
   await ask('https', '/', { headers: lies });
   const [firstAsked, askedWithLies] = asked;
-  if (firstAsked === undefined || askedWithLies === undefined) throw new Error('the service was not asked');
+  if (firstAsked === undefined || askedWithLies === undefined) throw new Error('the service received no request');
   const token = await patiently(() => ask('https', '/', { host: TOKENS_SITE }));
   const storage = await ask('https', STORED, { host: TOKENS_SITE });
   const redirected = await ask('http', path);
@@ -210,7 +212,7 @@ async function observe(): Promise<Observations> {
   const away = await ask('https', path, { headers: { authorization: SECRET } });
   const tokenAway = await ask('https', '/1.0/sync/1.5', { host: TOKENS_SITE });
   const storageAway = await ask('https', STORED, { host: TOKENS_SITE });
-  // All that it had to say is read then.
+  // Stopping Caddy ensures that its whole log has been read.
   await stop(second);
   return {
     redirected,

@@ -1,4 +1,4 @@
-/** A process that logs one line, and ends. */
+/** Test child process that logs one line and exits. */
 
 import { createLogger } from '../../../app/platform/log.ts';
 

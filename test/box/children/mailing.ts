@@ -1,4 +1,4 @@
-/** Sends a mail as a dbwriter does, over TLS, and says what came of it. */
+/** Test child process that sends an email over TLS, as the dbwriter does, and prints the result. */
 
 import { openMailer } from '../../../app/mail/mailer.ts';
 import { openSmtpTransport } from '../../../app/mail/transport-smtp.ts';
@@ -7,7 +7,7 @@ const transport = openSmtpTransport({ host: '127.0.0.1', port: Number(process.en
 const mailer = openMailer({ contentUrl: '', syncUrl: '', sender: 'a@a.example', transport });
 const mail = { kind: 'password-changed', to: 'me@example.org', context: {} } as const;
 const told = await mailer.send(mail, 'id').then(
-  () => 'it left',
+  () => 'sent',
   (error: Error) => error.message,
 );
 process.stdout.write(told);

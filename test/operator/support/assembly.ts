@@ -1,4 +1,4 @@
-/** Assemblies for tests of what reads them, written by the CDK itself as `npm run synth` has them written. */
+/** Synthesizes small CDK cloud assemblies for tests of the code that reads them. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,16 +10,16 @@ export interface TestAssembly {
   remove(): void;
 }
 
-/** What a stack of a test holds. */
+/** Adds a test's resources to a stack. */
 export type Build = (stack: Stack, app: App) => void;
 
 /**
- * Writes an assembly whose stacks stand in one account.
- * @param stacks by name, for example `prod-us-east-1-secrets`: the region is read from it.
+ * Synthesizes an assembly whose stacks are in one account.
+ * @param stacks keyed by stack name, such as `prod-us-east-1-secrets`, from which the region is parsed.
  */
 export function writeAssembly(account: string, stacks: Readonly<Record<string, Build>>): TestAssembly {
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-assembly-'));
-  // The CDK's own check of the templates would take longer than all of these tests.
+  // CDK's template validation would take longer than all of these tests.
   process.env['CDK_VALIDATION'] = 'false';
   const app = new App({ outdir: folder, analyticsReporting: false });
   for (const [name, build] of Object.entries(stacks)) {

@@ -1,4 +1,4 @@
-/** `picl-idp backup` and `picl-idp restore` in the test's own process, and the records of a person whose box they copy. */
+/** Runs `picl-idp backup` and `restore` in process, and provides sample Sync records. */
 
 import { backupCommand, restoreCommand } from '../../../app/operator/backup/command.ts';
 import { typed } from './picl-idp.ts';
@@ -16,7 +16,7 @@ export const GLOBAL = {
 export const record = (id: string, payload: string) => ({ id, payload, sortindex: undefined, ttl: undefined });
 export const syncIdIn = (payload: string | undefined) => JSON.parse(payload ?? '{}').syncID;
 
-/** Rejects with the exit code and what was printed when a command fails. The umask, which both change, is put back. */
+/** Runs a command, then restores the umask. Rejects with the exit code and output if the command fails. */
 export async function command(...parameters: readonly string[]) {
   const umask = process.umask();
   try {
@@ -28,7 +28,7 @@ export async function command(...parameters: readonly string[]) {
   }
 }
 
-/** Gives an account a Sync user with a bookmark. */
+/** Creates a Sync user with one bookmark for the account. */
 export function fillRecords(box: StoppedBox, account: string): void {
   box.addSyncUser(ANAS.uid, account);
   box.withRecords((records) => {

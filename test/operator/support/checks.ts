@@ -1,4 +1,4 @@
-/** Single checks of `picl-idp doctor`, on stacks that a test writes. */
+/** Runs individual `picl-idp doctor` checks against test stacks. */
 
 import { type AssembledStack, readAssembly } from '../../../operator/assembly.ts';
 import type { Check, Examination, Finding } from '../../../operator/doctor/finding.ts';

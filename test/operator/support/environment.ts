@@ -1,10 +1,12 @@
-/** A small environment for tests of commands: a ring node in its primary region, none in the other, and a witness. */
+/**
+ * A minimal environment for command tests: one Cassandra node in the primary region, none in the second, and a witness.
+ */
 
 import { primaryRegion, twoRegionsOf } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import { PROD, regionOf } from '../../support/construct-stack.ts';
 
-/** @param name another one for each test that must not find what another left. */
+/** @param name use a unique name to isolate a test from state left by others. */
 export function smallEnvironment(name: string): Environment {
   const primary = primaryRegion(PROD);
   const twoRegions = twoRegionsOf(PROD);

@@ -1,4 +1,4 @@
-/** `picl-idp`, as an operator runs it, and its commands in this process. */
+/** Runs `picl-idp` commands in tests, either as a subprocess or in process. */
 
 import { execFile } from 'node:child_process';
 import { Command } from 'commander';
@@ -14,8 +14,8 @@ interface Ran {
 }
 
 /**
- * Runs a command as a process of its own, with the fixture environments. Settings of the AWS SDK are only those of `environment`.
- * @param program another than that of the sources.
+ * Runs a command as a subprocess with the fixture environments. AWS variables come only from `environment`.
+ * @param program the entry point. Defaults to the one in the source tree.
  */
 export function piclIdp(
   parameters: readonly string[],
@@ -34,10 +34,7 @@ export function piclIdp(
   });
 }
 
-/**
- * Reads parameters and does what they say as `piclIdp` does, in this process: for tests of many commands, each of which would else spend half a
- * second on its start. One at a time.
- */
+/** Like `piclIdp`, but in process, which saves half a second of startup per command. Calls must not overlap. */
 export async function typed(commands: readonly Command[], parameters: readonly string[]): Promise<Ran> {
   const { console: terminal } = globalThis;
   const program = new Command('picl-idp');
@@ -57,7 +54,7 @@ export async function typed(commands: readonly Command[], parameters: readonly s
   }
 }
 
-/** Runs a command in this process, and reports as its process would. */
+/** Calls a command function and captures its exit code and output. */
 export async function said(command: (output: Output) => number | Promise<number>): Promise<Ran> {
   let stdout = '';
   let stderr = '';

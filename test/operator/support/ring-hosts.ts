@@ -1,10 +1,10 @@
-/** A ring's machines of the tests' own making. */
+/** A stub of the interface through which operator commands manage Cassandra hosts. */
 
 import type { NodeAnswer, NodeCommandName, NodeParameters } from '../../../app/cassandra-node/commands/table.ts';
 import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 
-/** What nodes answer to some commands: the members that a test is about. */
+/** Handlers for node commands. Each returns only the fields that the test needs. */
 type Answers = {
   readonly [Name in NodeCommandName]?: (
     node: PlannedNode,
@@ -12,7 +12,7 @@ type Answers = {
   ) => Promise<Partial<NodeAnswer<Name>>>;
 };
 
-/** @param answers by the commands; a node refuses any other one. */
+/** @param answers handlers by command name. Any other command throws. */
 export function hostsThatAnswer(answers: Answers, deeds: Partial<Omit<RingHosts, 'ask'>> = {}): RingHosts {
   return {
     raise: async () => undefined,
@@ -29,7 +29,7 @@ export function hostsThatAnswer(answers: Answers, deeds: Partial<Omit<RingHosts,
       parameters?: NodeParameters<Name>,
     ): Promise<NodeAnswer<Name>> => {
       const answer = answers[command] as ((node: PlannedNode, parameters: unknown) => Promise<unknown>) | undefined;
-      if (answer === undefined) throw new Error(`${node.name} was not to be asked ${command}`);
+      if (answer === undefined) throw new Error(`unexpected command ${command} for ${node.name}`);
       return (await answer(node, parameters ?? {})) as NodeAnswer<Name>;
     },
   };

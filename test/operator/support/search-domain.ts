@@ -1,4 +1,7 @@
-/** A search domain as operators reach it: by TLS, with the parts that only AWS has. It keeps what it is given, and finds one line. */
+/**
+ * A fake Amazon OpenSearch Service domain over TLS. It stores the objects that it receives, and every search returns
+ * one fixed log line.
+ */
 
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -14,7 +17,7 @@ interface Asked {
 export interface SearchDomain {
   readonly port: number;
   readonly asked: readonly Asked[];
-  /** What stands under a path. */
+  /** Stored objects by path. */
   readonly stored: Map<string, unknown>;
   close(): void;
 }

@@ -1,4 +1,4 @@
-/** The data folder of a box that does not run, with accounts and records, for tests of backups. */
+/** Backup test fixture: the data folder of a stopped box, with helpers for its accounts and records. */
 
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -19,26 +19,26 @@ import { memoryTmpdir } from '../../support/memory-tmpdir.ts';
 
 export interface StoppedBox {
   readonly folder: string;
-  /** Opens the accounts for as long as a step takes. */
+  /** Opens the account store for the duration of the callback. */
   withAccounts<Value>(step: (store: AccountStore) => Promise<Value>): Promise<Value>;
-  /** Opens the records for as long as a step takes. @param now hundredths of a second since the epoch */
+  /** Opens the records database for the duration of the callback. @param now hundredths of a second since the epoch */
   withRecords<Value>(step: (records: StorageWriter & StorageReader) => Value, now?: number): Value;
-  /** The account with secrets that the box's keyring opens. */
+  /** Returns the account with random secrets, encrypted with the box's keyring. */
   seal(account: SealedAccountRecord): Promise<SealedAccountRecord>;
-  /** Seals an account and stores it. */
+  /** Encrypts an account's secrets and stores it. */
   addAccount(account: SealedAccountRecord): Promise<SealedAccountRecord>;
-  /** Gives an account a number at the storage service. */
+  /** Assigns a storage uid to an account. */
   addSyncUser(uid: number, account: string): void;
-  /** Reads rows of the accounts' file as they are. */
+  /** Runs a raw query on the accounts database. */
   rows(query: string): readonly Readonly<Record<string, unknown>>[];
 }
 
 const now = () => Math.floor(Date.now() / 10);
 
-/** The files of the first box that this worker made, by relative path. Generating RSA keys takes longer than most tests. */
+/** A cached copy of the first box's files, by relative path. Generating RSA keys takes longer than most tests. */
 let template: ReadonlyMap<string, Buffer> | undefined;
 
-/** A box as its first start leaves it, below a folder of the test. All of them have the same secrets. */
+/** Creates a freshly initialized data folder. All boxes from this function share the same secrets. */
 export async function makeStoppedBox(folder: string): Promise<StoppedBox> {
   if (template === undefined) {
     await makeUnrelatedBox(folder);
@@ -54,7 +54,7 @@ export async function makeStoppedBox(folder: string): Promise<StoppedBox> {
   return stoppedBoxAt(folder);
 }
 
-/** As {@link makeStoppedBox}, with secrets of its own. */
+/** Like {@link makeStoppedBox}, but with new secrets. */
 export async function makeUnrelatedBox(folder: string): Promise<StoppedBox> {
   (await openDataFolder(folder)).release();
   const box = stoppedBoxAt(folder);
@@ -110,13 +110,13 @@ export function stoppedBoxAt(folder: string): StoppedBox {
   return box;
 }
 
-/** A folder that goes when the test ends. */
+/** Creates a temporary folder. */
 export async function testFolder(): Promise<{ readonly path: string; remove(): Promise<void> }> {
   const path = await mkdtemp(join(memoryTmpdir(), 'picl-idp-backup-'));
   return { path, remove: () => rm(path, { recursive: true, force: true }) };
 }
 
-/** As {@link testFolder}, on another file system where the host has one. */
+/** Like {@link testFolder}, but on a different file system if the host has one. */
 export async function otherFileSystemFolder(): ReturnType<typeof testFolder> {
   const other = ['/dev/shm', tmpdir()].find((one) => one !== memoryTmpdir() && existsSync(one)) ?? tmpdir();
   const path = await mkdtemp(join(other, 'picl-idp-volume-'));

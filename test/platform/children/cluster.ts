@@ -1,4 +1,7 @@
-/** A service of two worker processes. They end at once while the file named by its parameter is there, and no process can be had while that says so. */
+/**
+ * A test service with two workers. While the file given as its argument exists, workers crash at startup. If that file
+ * contains "no process", forking fails instead.
+ */
 
 import cluster from 'node:cluster';
 import { existsSync, readFileSync } from 'node:fs';
@@ -9,7 +12,7 @@ import { startProcessCluster } from '../../../app/platform/process-cluster.ts';
 
 const ANSWER_MS = 2;
 const broken = process.argv[2] ?? '';
-/** Node throws for a variable that no process can have, as it does when the system has no memory for one. */
+/** A NUL in an environment variable makes fork throw synchronously, as it does when the system is out of memory. */
 const environment = {
   get TEST_VARIABLE() {
     return existsSync(broken) && readFileSync(broken, 'utf8') === 'no process' ? '\0' : '';

@@ -1,4 +1,4 @@
-/** Runs one of the programs beside this file as a process of its own, and reads its log. */
+/** Runs a test program from this folder as a subprocess and collects its log. */
 
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -16,10 +16,10 @@ interface LogLine {
 export interface Program {
   readonly pid: number;
   readonly log: readonly LogLine[];
-  /** Waits until so many lines say so. */
+  /** Waits until the message has been logged `times` times. */
   said(message: string, times?: number): Promise<void>;
   signal(signal: NodeJS.Signals): void;
-  /** Waits for its end. */
+  /** Waits for the process to exit. */
   ended(): Promise<{ readonly code: number | null; readonly complaints: string }>;
 }
 
@@ -44,7 +44,7 @@ export function runProgram(name: string, parameter: string): Program {
     pid: child.pid ?? 0,
     log,
     said: (message, times = 1) =>
-      until(`${name} saying "${message}"`, () => log.filter(({ msg }) => msg === message).length >= times),
+      until(`${name} to log "${message}"`, () => log.filter(({ msg }) => msg === message).length >= times),
     signal: (signal) => child.kill(signal),
     ended: async () => ({ code: await closed, complaints }),
   };

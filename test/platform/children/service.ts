@@ -1,4 +1,4 @@
-/** A service whose parameter says how its start and its stop go. */
+/** A test service whose argument selects how it fails during startup or shutdown. */
 
 import { ConfigError } from '../../../app/platform/config.ts';
 import { runService } from '../../../app/platform/lifecycle.ts';
@@ -20,7 +20,7 @@ await runService({
     return {
       stop: async () => {
         if (how === 'stuck') await new Promise(() => undefined);
-        if (how === 'clumsy') throw new Error('no way out');
+        if (how === 'clumsy') throw new Error('cannot stop');
         clearInterval(alive);
       },
     };

@@ -1,8 +1,8 @@
-/** What people have in a Firefox beside bookmarks, and what it asks of the storage service. */
+/** Helpers that run inside Firefox to manage history, passwords, tabs and add-ons, and to record storage requests. */
 
 import type { TestFirefox } from '../../support/firefox.ts';
 
-/** Any, of which there is one for each origin. */
+/** A saved login. The tests use one per origin. */
 interface Login {
   readonly origin: string;
   readonly username: string;
@@ -19,7 +19,7 @@ interface File {
   append(name: string): void;
 }
 
-/** What there is inside of Firefox, as far as these functions use it. */
+/** Types of the internal Firefox modules that these helpers use. */
 interface Insides {
   'resource://gre/modules/PlacesUtils.sys.mjs': {
     PlacesUtils: {
@@ -70,19 +70,19 @@ export function dataOf({ run }: Pick<TestFirefox, 'run'>) {
   return {
     visit: (url: string, title: string) => run(visit, url, title),
     forget: (url: string) => run(forget, url),
-    /** The title of a page in the history; undefined where it is not there. */
+    /** Returns a page's title from the history, or undefined if it is absent. */
     visited: (url: string) => run(titleOf, url),
     saveLogin: (login: Login) => run(saveLogin, login),
     deleteLogin: (origin: string) => run(deleteLogin, origin),
     passwords: (origin: string) => run(passwordsOf, origin),
-    /** Addresses of the tabs that the person's other Firefoxes have. */
+    /** Returns the URLs of the tabs on the user's other devices. */
     tabsElsewhere: () => run(tabsElsewhere),
     installAddon: (id: string) => run(installAddon, id),
     disableAddon: (id: string) => run(disableAddon, id),
     isAddonDisabled: (id: string) => run(isAddonDisabled, id),
-    /** Notes what is asked of the storage service from now on. */
+    /** Starts recording requests to the storage service. */
     watchRequests: () => run(watchRequests),
-    /** Uploads and deletions since the last question: methods and paths below the user's endpoint. */
+    /** Returns the method and relative path of each upload or deletion since the previous call. */
     changesAsked: () => run(changesAsked),
   };
 }
@@ -124,7 +124,7 @@ async function tabsElsewhere(): Promise<string[]> {
 }
 
 async function installAddon(id: string): Promise<void> {
-  // Nobody has signed it.
+  // The test add-on is unsigned.
   Services.prefs.setBoolPref('xpinstall.signatures.required', false);
   const fileOf = (name: string) => {
     const file = Services.dirsvc.get('ProfD', Ci['nsIFile']);
@@ -139,7 +139,7 @@ async function installAddon(id: string): Promise<void> {
     addEntryFile(name: string, compression: number, file: File, isQueued: boolean): void;
     close(): void;
   };
-  // For writing, and made anew: PR_RDWR, PR_CREATE_FILE and PR_TRUNCATE.
+  // PR_RDWR | PR_CREATE_FILE | PR_TRUNCATE
   zip.open(packed, 0x04 | 0x08 | 0x20);
   zip.addEntryFile('manifest.json', Ci['nsIZipWriter']?.COMPRESSION_NONE ?? 0, manifest, false);
   zip.close();

@@ -1,4 +1,4 @@
-/** What a storage service holds of one user, written down as plainly as the protocol says it: tests compare the service with it. */
+/** An in-memory reference model of one user's storage, written directly from the protocol, for model-based tests. */
 
 /** Two hours, in hundredths of a second. */
 const BATCH_LIFETIME = 720_000;
@@ -13,20 +13,20 @@ export type Change = Fields & { readonly id: string };
 export const CHANGES = ['put', 'post', 'begin', 'add', 'commit'] as const;
 export const DELETIONS = ['deleteRecord', 'deleteRecords', 'deleteCollection', 'deleteAll'] as const;
 
-/** A request of a device. Times are hundredths of a second since the epoch. */
+/** A write request. Times are in hundredths of a second since the epoch. */
 export interface Request {
   readonly kind: (typeof CHANGES)[number] | (typeof DELETIONS)[number];
   readonly collection: string;
   readonly unmodifiedSince: number | undefined;
-  /** Of a deletion, their ids count. Requests for one record have one. */
+  /** Deletions use only the ids. Single-record requests have one entry. */
   readonly changes: readonly Change[];
-  /** Of `add` and `commit`: which one, counted as they begin. */
+  /** For `add` and `commit`: the batch's index in creation order. */
   readonly batch: number;
 }
 
 export interface Reply {
   readonly status: number;
-  /** Time of the last change of what was asked for; undefined where no client looks. */
+  /** The expected X-Last-Modified, or undefined if clients do not read it. */
   readonly lastModified: number | undefined;
 }
 
@@ -94,7 +94,7 @@ export function createModel(now: () => number) {
     }
   };
 
-  /** When that changed last which a condition is about. */
+  /** Returns the last-modified time against which the request's precondition is checked. */
   const conditionTime = ({ kind, collection, changes }: Request): number => {
     if (kind === 'put' || kind === 'deleteRecord') return find(collection, changes[0]?.id ?? '')?.modified ?? 0;
     return kind === 'deleteAll' ? store.modified : modifiedOf(collection);
@@ -148,13 +148,13 @@ export function createModel(now: () => number) {
 
   return {
     answer,
-    /** When anything changed last. */
+    /** The time of the user's most recent change. */
     modified: () => store.modified,
     collections: () => [...store.collections].map(([name, { modified }]) => ({ name, modified })),
-    /** The live records of a collection by their ids. */
+    /** Returns a collection's unexpired records by id. */
     records: (collection: string) =>
       new Map([...(store.collections.get(collection)?.records ?? [])].filter(([, record]) => isLive(record))),
-    /** Forgets what has expired, as the cleaner does: it does not come back with a clock that is put back. */
+    /** Removes expired records and batches like the cleaner, so they do not reappear when the clock is set back. */
     clean: () => {
       for (const { records } of store.collections.values())
         for (const [id, record] of records) if (!isLive(record)) records.delete(id);

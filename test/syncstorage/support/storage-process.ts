@@ -1,4 +1,4 @@
-/** The storage service as a process of its own, which can be killed, and runs out of disk. */
+/** Runs the storage service as a subprocess, so that tests can kill it or simulate a full disk. */
 
 import { type ChildProcess, execFileSync, fork } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,17 +10,17 @@ import { type Answer, type Ask, authorizationOf, NODE, SECRET, tokenOf } from '.
 const PROGRAM = 'app/syncstorage/main.ts';
 
 export interface StorageProcess {
-  /** Of the records. */
+  /** The path of the records database. */
   readonly file: string;
-  /** Rejects when the service is gone before it answers. */
+  /** Returns a user's request function, which rejects if the service dies before responding. */
   user(uid: number): Ask;
-  /** Ends the process without a chance to finish anything. */
+  /** Kills the process with SIGKILL. */
   kill(): Promise<void>;
-  /** Starts it again after a kill. */
+  /** Restarts the process after a kill. */
   start(): Promise<void>;
-  /** How long a file may be that the process writes; undefined: the disk has room again. */
+  /** Limits the process's file size. Undefined removes the limit. */
   limitFiles(bytes: number | undefined): void;
-  /** @returns the exit code of a service that was told to end */
+  /** Sends SIGTERM and removes the data. @returns the exit code */
   stop(): Promise<number | null>;
 }
 
@@ -45,11 +45,11 @@ export async function startStorageProcess(): Promise<StorageProcess> {
   const start = async () => {
     child = fork(PROGRAM, [], {
       env: { PATH: process.env['PATH'], ...settings },
-      // What goes wrong is meant to.
+      // Discard the log, because errors are expected.
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
       execArgv: ['--disable-warning=ExperimentalWarning'],
     });
-    const exit = ended(child).then((code) => Promise.reject(new Error(`the service ended with ${code}`)));
+    const exit = ended(child).then((code) => Promise.reject(new Error(`the service exited with ${code}`)));
     const listening = new Promise<number>((resolve) =>
       child.once('message', (message: { listening: { http: number } }) => resolve(message.listening.http)),
     );
@@ -68,7 +68,7 @@ export async function startStorageProcess(): Promise<StorageProcess> {
     kill: async () => void (await end('SIGKILL')),
     start,
     limitFiles: (bytes) =>
-      // Only what is asked for: the other limit is for root to raise.
+      // Set only the soft limit, because raising the hard limit again would require root.
       void execFileSync('prlimit', ['--pid', String(child.pid), `--fsize=${bytes ?? 'unlimited'}:unlimited`]),
     stop: async () => {
       const code = await end('SIGTERM');

@@ -1,4 +1,4 @@
-/** A storage service in the test's own process, and users that sign their requests as clients do. */
+/** An in-process storage service with a fake clock, and helpers that send signed requests to it. */
 
 import { pino } from 'pino';
 import { createTokenSigner, type ServiceToken } from '../../../app/assignments/service-token.ts';
@@ -17,7 +17,7 @@ import { createStorageWriter } from '../../../app/syncstorage/store/writer.ts';
 
 export const NODE = 'http://storage.example.org:8000';
 export const SECRET = '0123456789abcdef0123456789abcdef';
-/** When the service's clock starts, in ms since the epoch. */
+/** The initial time of the fake clock, in ms since the epoch. */
 export const START = 1_700_000_000_000;
 
 export interface Answer {
@@ -27,7 +27,7 @@ export interface Answer {
   readonly json: unknown;
 }
 
-/** Asks below a user's endpoint, for example `ask('GET', '/info/collections')`. */
+/** Sends a signed request to a path under the user's endpoint, such as `/info/collections`. */
 export type Ask = (
   method: 'GET' | 'PUT' | 'POST' | 'DELETE' | 'PATCH',
   path: string,
@@ -35,17 +35,17 @@ export type Ask = (
 ) => Promise<Answer>;
 
 interface ServiceOptions {
-  /** How much a user may store. */
+  /** The per-user quota. */
   readonly quotaBytes?: number;
-  /** Of the records. Without one they are kept in memory, which is much faster. */
+  /** The database file. Defaults to an in-memory database, which is much faster. */
   readonly file?: string;
   /** The address of the node. */
   readonly node?: string;
-  /** The one that it had before. */
+  /** The node's former address. */
   readonly earlierNode?: string;
-  /** Lets dbwriters call. */
+  /** Enables the internal API for dbwriters. */
   readonly serviceCalls?: ServiceCalls;
-  /** Gets the lines of the log. */
+  /** Receives the log lines. */
   readonly lines?: string[];
 }
 
@@ -121,7 +121,7 @@ function userOf(uid: number, { app, clock }: Pick<StorageService, 'app' | 'clock
   };
 }
 
-/** A token of the tests' node, unless the payload says otherwise. */
+/** Issues a token for the test node. `payload` overrides the defaults. */
 export function tokenOf(payload: Readonly<Record<string, unknown>>, secret = SECRET): ServiceToken {
   return createTokenSigner(secret)({ node: NODE, expires: START / 1000 + 1_000_000_000, salt: 'a1b2c3', ...payload });
 }
@@ -135,7 +135,7 @@ interface Signed {
   readonly ts?: number;
 }
 
-/** The header with which a client signs a request. */
+/** Builds the Hawk Authorization header for a request. */
 export function authorizationOf({ id, key }: ServiceToken, signed: Signed): string {
   const artifacts = { host: 'storage.example.org', port: 8000, ts: START / 1000, nonce: 'j4h3g2', ...signed };
   return writeHawkHeader({ ...artifacts, id, mac: hawkMac(Buffer.from(key), artifacts) });
