@@ -1,8 +1,8 @@
-/** The languages that a client asks for, as accounts store them. */
+/** Prepares an Accept-Language header for storage as the account's locale. */
 
 const LOCALE_CHARACTERS_MAX = 255;
 
-/** Cuts an Accept-Language header to at most 255 characters, at a comma, so that no language is cut in half. */
+/** Truncates the header to at most 255 characters. Cuts at a comma so that no language tag is split. */
 export function trimAcceptLanguage(header: string): string {
   if (header.length <= LOCALE_CHARACTERS_MAX) return header;
   const comma = header.lastIndexOf(',', LOCALE_CHARACTERS_MAX);

@@ -1,42 +1,43 @@
-/** What counts as an e-mail address, and when two of them are one account's. Pure: browsers use it too. */
+/** Email address validation and normalization. Uses no Node APIs, because it also runs in browsers. */
 
 const EMAIL_CHARACTERS_MAX = 255;
 /** Control and format characters, surrogates, private use, unassigned characters, and spaces of every kind. */
 const INVISIBLE = /[\p{C}\p{Z}]/u;
 const BEYOND_ASCII = /[\u{80}-\u{10ffff}]/gu;
 const LOCAL_PART = /^[a-zA-Z0-9.!#$%&'*+\-/=?^_`{|}~]+$/;
-/** Labels of letters, digits and inner hyphens, at least two; no empty label, none that begins or ends with a hyphen. */
+/** At least two non-empty labels of letters, digits and hyphens. A label cannot start or end with a hyphen. */
 const DOMAIN = /^[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?(?:\.[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?)+$/;
 
-/** Finds addresses that can be written in another way: with letters beyond ASCII, or with the ASCII form of an international domain. */
+/** Matches addresses that have more than one encoding: those with non-ASCII characters or a Punycode domain. */
 const SPELLED_OTHERWISE = /[\u{80}-\u{10ffff}]|xn--/iu;
 const IPV4 = /^[\d.]+$/;
 
 /**
- * The unique form of an address, under which new accounts are claimed: lower case, letters composed, the domain in ASCII as in DNS.
- * Some browsers convert the domain while it is typed, others do not, and every platform can convert it. Letters before the `@` are
- * only composed (NFC): addresses that merely look alike, such as `x²` and `x2`, are two mailboxes.
+ * Returns the canonical address that new accounts are claimed under: lowercase, NFC, with the domain in Punycode. Some
+ * browsers convert the domain to Punycode on input and others do not, but every platform can do the conversion. The
+ * local part uses NFC rather than NFKC, because lookalikes such as `x²` and `x2` are different mailboxes.
  */
 export function normalizeEmail(email: string): string {
   const lower = email.toLowerCase();
   if (!SPELLED_OTHERWISE.test(lower)) return lower;
   const at = email.lastIndexOf('@') + 1;
   const local = email.slice(0, at).toLowerCase().normalize('NFC');
-  // Mail is sent to the domain as typed. In lower case it may be another one: a final Σ becomes ς there, but σ in DNS.
+  // Email is sent to the domain as typed. Lowercasing first could change the domain: a final Σ lowercases to ς, but
+  // IDNA maps it to σ.
   const domain = email.slice(at).normalize('NFC');
   const ascii = asciiDomain(domain);
   if (ascii === undefined) return lower.normalize('NFC');
   if (local.length + ascii.length <= EMAIL_CHARACTERS_MAX) return local + ascii;
-  // No real domain is that long; the address stays as it was, and fits the columns that store it.
+  // No real domain is this long. Keep the Unicode form so that the address still fits its database columns.
   return local + domain.replaceAll('Σ', 'σ').toLowerCase().normalize('NFC');
 }
 
-/** @returns undefined for a text that is no international domain name. @see UTS 46 */
+/** @returns the Punycode form, or undefined if the input is not a valid internationalized domain name. @see UTS 46 */
 function asciiDomain(domain: string): string | undefined {
   if (!DOMAIN.test(domain.replace(BEYOND_ASCII, 'x'))) return undefined;
   try {
     const { hostname } = new URL(`http://${domain}`);
-    // Digits of another script may turn into an IPv4 address.
+    // Non-Latin digits can normalize to an IPv4 address.
     return IPV4.test(hostname) ? undefined : hostname;
   } catch {
     return undefined;
@@ -44,10 +45,11 @@ function asciiDomain(domain: string): string | undefined {
 }
 
 /**
- * Whether a text is an address that an account can have: at most 255 characters, a local part and a dotted domain. Both may
- * be international: a character beyond ASCII counts as a letter, as it does in the ASCII form that mail servers use.
- * Controls, spaces, lone surrogates and unassigned characters are refused. The composed form is checked, since mail servers get that: one
- * letter beyond ASCII becomes a semicolon in it, which would separate two addresses. The address is stored as it was typed.
+ * Validates an account's email address: at most 255 characters, with a local part and a dotted domain. Non-ASCII
+ * characters count as letters in both. Control characters, spaces, lone surrogates and unassigned code points are
+ * rejected.
+ * The address is stored as typed, but its NFC form is validated because mail servers receive that form. One non-ASCII
+ * character normalizes to a semicolon, which would split the address in two.
  */
 export function isEmailAddress(email: string): boolean {
   if (email.length > EMAIL_CHARACTERS_MAX || INVISIBLE.test(email)) return false;

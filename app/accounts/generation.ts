@@ -1,17 +1,20 @@
-/** The generation of an account: each password set raises it, each token has it, and tokens of older generations are dead. */
+/**
+ * Account generation numbers. Every password change or reset increases the generation, which invalidates all tokens
+ * issued under an earlier one.
+ */
 
 /**
- * The generation that a password set gives an account.
+ * Returns the account's generation after a password change or reset.
  * @param now ms since the epoch.
- * @param seen the account's generation before; the result exceeds it even when this writer's clock is behind.
+ * @param seen the current generation. The result is greater even if the local clock is behind.
  */
 export function nextGeneration(now: number, seen: number): number {
   return Math.max(now, seen + 1);
 }
 
 /**
- * Compares a token's generation with that of the account that was read. `newer` means that the account's row is outdated:
- * the reader must confirm with every region before it refuses. `older` is final.
+ * Compares a token's generation with the account's. `newer` means that the account row is stale, so the caller must
+ * re-read it from all regions before rejecting the token. `older` is final.
  */
 export function compareGeneration(
   token: { generation: number },

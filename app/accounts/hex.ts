@@ -1,4 +1,4 @@
-/** The text form of ids, tokens, keys and sealed values, in requests and in the store. */
+/** The string encoding of ids, tokens, keys and encrypted values in requests and in the store. */
 
-/** Bytes as lower-case hexadecimal text, two characters a byte. */
+/** Lowercase hexadecimal, two characters per byte. */
 export type Hex = string;

@@ -1,4 +1,7 @@
-/** How kA and the wrapped kB travel to the client that has a key fetch token: encrypted and authenticated with keys of that token. */
+/**
+ * Builds the key bundle: kA and the wrapped kB, encrypted and authenticated with keys derived from the client's key
+ * fetch token.
+ */
 
 import { createHmac, hkdfSync } from 'node:crypto';
 import { ONEPW_NAMESPACE } from './onepw-namespace.ts';
@@ -6,8 +9,8 @@ import { ONEPW_NAMESPACE } from './onepw-namespace.ts';
 const KEY_BYTES = 32;
 
 /**
- * XORs two equally long byte strings: wraps and unwraps kB.
- * @throws RangeError when the lengths differ.
+ * XORs two byte arrays of equal length. Used to wrap and unwrap kB.
+ * @throws RangeError if the lengths differ.
  */
 export function xorBytes(left: Uint8Array, right: Uint8Array): Buffer {
   if (left.length !== right.length) throw new RangeError(`cannot xor ${left.length} bytes with ${right.length}`);
@@ -17,10 +20,10 @@ export function xorBytes(left: Uint8Array, right: Uint8Array): Buffer {
 }
 
 /**
- * Makes the bundle that GET /account/keys answers.
- * @param bundleKey 32 bytes of the key fetch token's derivation.
- * @returns 96 bytes: (kA then wrapKb) XOR a derived pad, then the HMAC-SHA256 of that ciphertext.
- * @throws RangeError when a key is not 32 bytes.
+ * Builds the bundle that GET /account/keys returns.
+ * @param bundleKey 32 bytes derived from the key fetch token.
+ * @returns 96 bytes: (kA || wrapKb) XOR a derived pad, followed by the HMAC-SHA256 of that ciphertext.
+ * @throws RangeError if a key is not 32 bytes.
  * @see onepw protocol, /account/keys
  */
 export function makeKeyBundle({

@@ -1,3 +1,3 @@
-/** The prefix of every HKDF `info` in the onepw protocol. Pure text: the browser's client uses it too. */
+/** The prefix of every HKDF `info` string in the onepw protocol. Shared with the browser client. */
 
 export const ONEPW_NAMESPACE = 'identity.mozilla.com/picl/v1/';

@@ -1,6 +1,6 @@
-/** The rule on where a page may send its visitor in the end. Free of Node: the pages apply it in the browser too. */
+/** Validates redirect targets. Uses no Node APIs, because the pages also run this check in the browser. */
 
-/** Whether an address is http or https, on a host of the domain or below it. */
+/** Whether the value is an HTTP(S) URL on `redirectDomain` or one of its subdomains. */
 export function isRedirectUrl(value: string, redirectDomain: string): boolean {
   const url = parse(value);
   if (url === undefined || !/^https?:$/.test(url.protocol)) return false;

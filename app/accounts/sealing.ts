@@ -1,4 +1,7 @@
-/** Encryption at rest: a stolen store is useless without a client's own request or a dbwriter's keys. */
+/**
+ * Encryption at rest ("sealing"). A stolen database cannot be decrypted without a token id from a client request or the
+ * dbwriter's keyring.
+ */
 
 import { createCipheriv, createDecipheriv, hash, timingSafeEqual } from 'node:crypto';
 import type { Hex } from './hex.ts';
@@ -11,37 +14,40 @@ const KEY_BYTES = 32;
 const HAWK_KEY_PAD_LABEL = 'picl-idp/seal/hawk-key-pad/1\n';
 const HAWK_KEY_TAG_LABEL = 'picl-idp/seal/hawk-key-tag/1\n';
 
-/** A source of random bytes; an argument everywhere, so that a test can hold it still. */
+/** A source of random bytes, injected so that tests can be deterministic. */
 export type RandomBytes = (size: number) => Buffer;
 
-/** A sealed value could not be opened: another key, another purpose, or changed bytes. The message never contains the value. */
+/** Decryption failed because of a wrong key, a wrong context or tampered data. The message never contains the value. */
 export class SealBroken extends Error {
   override readonly name = 'SealBroken';
 }
 
-/** The keys that only dbwriters have. Each value names the key that sealed it, so old keys stay until all values are sealed anew. */
+/**
+ * Encryption keys held only by dbwriters. Each ciphertext records its key id, so an old key must be retained until all
+ * its values are re-encrypted.
+ */
 export interface SealingKeyring {
-  /** Id of the key that seals: 1 to 16 characters of `a-z0-9-`. */
+  /** Id of the key used to encrypt: 1 to 16 characters from `a-z0-9-`. */
   readonly currentKeyId: string;
-  /** Every key that may open, by id; 32 bytes each. */
+  /** All decryption keys by id, 32 bytes each. */
   readonly keys: ReadonlyMap<string, Uint8Array>;
 }
 
 /**
- * The id under which the store has a token.
- * @param tokenId 64 hex characters, the Hawk id that a request brings.
- * @returns 64 hex characters: the SHA-256 of the id's bytes.
+ * Hashes a token id into the id used in the store.
+ * @param tokenId the Hawk id from the request, 64 hex characters.
+ * @returns the SHA-256 of the id's bytes, 64 hex characters.
  */
 export function storedTokenId(tokenId: Hex): Hex {
   return hash('sha256', Buffer.from(tokenId, 'hex'), 'hex');
 }
 
 /**
- * Seals a token's Hawk key so that only the token's own id opens it.
- * The id is 32 random bytes of one token alone, so a hash of it under a label is a pad that is used once; the tag
- * reveals a wrong id or changed bytes. A cipher would do the same at several times the cost, for every signed request.
+ * Encrypts a token's Hawk key under the token id.
+ * The id is 32 random bytes unique to the token, so a labeled hash of it serves as a one-time pad. The tag detects a
+ * wrong id or tampering. A cipher would cost several times as much on every signed request.
  * @param hawkKey 32 bytes
- * @returns hex of 32 sealed bytes and a tag of 16.
+ * @returns 32 bytes of ciphertext and a 16-byte tag, in hex.
  */
 export function sealHawkKey(hawkKey: Uint8Array, tokenId: Hex): Hex {
   if (hawkKey.length !== KEY_BYTES)
@@ -50,20 +56,20 @@ export function sealHawkKey(hawkKey: Uint8Array, tokenId: Hex): Hex {
 }
 
 /**
- * Opens what {@link sealHawkKey} sealed.
- * @throws SealBroken when the id is not the token's or the value was changed.
+ * Decrypts the output of {@link sealHawkKey}.
+ * @throws SealBroken if the token id is wrong or the value was modified.
  */
 export function openHawkKey(sealed: Hex, tokenId: Hex): Buffer {
   const bytes = Buffer.from(sealed, 'hex');
-  if (bytes.length !== KEY_BYTES + TAG_BYTES) throw new SealBroken('a sealed Hawk key has not the length of one');
+  if (bytes.length !== KEY_BYTES + TAG_BYTES) throw new SealBroken('the encrypted Hawk key has the wrong length');
   const hawkKey = xorBytes(bytes.subarray(0, KEY_BYTES), hawkKeyPad(tokenId));
   const tag = Buffer.from(hawkKeyTag(hawkKey, tokenId), 'hex');
-  if (!timingSafeEqual(tag, bytes.subarray(KEY_BYTES))) throw new SealBroken('a sealed Hawk key does not open');
+  if (!timingSafeEqual(tag, bytes.subarray(KEY_BYTES))) throw new SealBroken('failed to decrypt the Hawk key');
   return hawkKey;
 }
 
 function hawkKeyPad(tokenId: Hex): Buffer {
-  // A digest that is returned as a Buffer gets memory of its own, which costs twice the hash.
+  // Requesting the digest as a Buffer makes an unpooled allocation, which costs twice as much as the hash.
   return Buffer.from(hash('sha256', HAWK_KEY_PAD_LABEL + tokenId, 'binary'), 'binary');
 }
 
@@ -75,8 +81,9 @@ function hawkKeyTag(hawkKey: Uint8Array, tokenId: Hex): Hex {
 }
 
 /**
- * Seals a value with the current key of the ring.
- * @param context what the value is for, for example `secrets:UID:GENERATION`; it does not open with another context.
+ * Encrypts a value with the keyring's current key.
+ * @param context additional authenticated data, for example `secrets:UID:GENERATION`. Decryption requires the same
+ * context.
  * @returns `KEYID.HEX`.
  */
 export function sealWithKeyring(
@@ -90,8 +97,8 @@ export function sealWithKeyring(
 }
 
 /**
- * Opens what {@link sealWithKeyring} sealed, with the key of the ring that the value names.
- * @throws SealBroken when the ring lacks that key, the context differs, or the value was changed.
+ * Decrypts the output of {@link sealWithKeyring}, using the key id in the value.
+ * @throws SealBroken if the keyring lacks that key, the context differs or the value was modified.
  */
 export function openWithKeyring(
   sealed: string,
@@ -99,11 +106,11 @@ export function openWithKeyring(
 ): Buffer {
   const [keyId = '', hex = ''] = sealed.split('.', 2);
   const key = keyring.keys.get(keyId);
-  if (key === undefined) throw new SealBroken('sealed with a key that this keyring does not hold');
+  if (key === undefined) throw new SealBroken('the value was encrypted with a key that is not in this keyring');
   return open(Buffer.from(hex, 'hex'), { key, context });
 }
 
-/** Whether a value was sealed with an older key of the ring, and should be sealed anew when it is next written. */
+/** Whether a value was encrypted with an old key and should be re-encrypted on its next write. */
 export function isSealedWithOldKey(sealed: string, keyring: SealingKeyring): boolean {
   return !sealed.startsWith(`${keyring.currentKeyId}.`);
 }
@@ -119,7 +126,7 @@ function seal(
 }
 
 function open(sealed: Buffer, { key, context }: { key: Uint8Array; context: string }): Buffer {
-  if (sealed.length < NONCE_BYTES + TAG_BYTES) throw new SealBroken('a sealed value is too short');
+  if (sealed.length < NONCE_BYTES + TAG_BYTES) throw new SealBroken('the encrypted value is too short');
   const decipher = createDecipheriv(ALGORITHM, key, sealed.subarray(0, NONCE_BYTES), { authTagLength: TAG_BYTES })
     .setAAD(Buffer.from(context))
     .setAuthTag(sealed.subarray(-TAG_BYTES));
@@ -127,6 +134,6 @@ function open(sealed: Buffer, { key, context }: { key: Uint8Array; context: stri
   try {
     return Buffer.concat([plaintext, decipher.final()]);
   } catch (cause) {
-    throw new SealBroken('a sealed value does not open', { cause });
+    throw new SealBroken('failed to decrypt the value', { cause });
   }
 }

@@ -1,4 +1,4 @@
-/** Every error that a client of the accounts API can be sent, as one table, and how one of them is thrown. Pure: clients use it too. */
+/** The table of accounts API errors, with helpers to create and recognize them. Shared with the client library. */
 
 interface ServiceErrorRow {
   readonly errno: number;
@@ -6,7 +6,7 @@ interface ServiceErrorRow {
   readonly message: string;
 }
 
-/** `errno` is the contract with clients: never renumbered, and never used again once retired. */
+/** Clients depend on `errno`. Never renumber an errno or reuse a retired one. */
 export const SERVICE_ERRORS = {
   ACCOUNT_EXISTS: { errno: 101, statusCode: 400, message: 'Account already exists' },
   UNKNOWN_ACCOUNT: { errno: 102, statusCode: 400, message: 'Unknown account' },
@@ -65,7 +65,7 @@ export const SERVICE_ERRORS = {
 
 export type ServiceErrorCode = keyof typeof SERVICE_ERRORS;
 
-/** Values beside the fixed members of an error body, as the table's readers expect them: `email`, `retryAfter`, `tries`, … */
+/** Additional fields of an error response, such as `email`, `retryAfter` or `tries`. */
 type ServiceErrorExtras = Readonly<Record<string, unknown>>;
 
 export interface ServiceError extends Error {
@@ -75,7 +75,7 @@ export interface ServiceError extends Error {
   readonly extras: ServiceErrorExtras;
 }
 
-/** Makes an error that is answered to the client as its row says, with `extras` as further members. */
+/** Creates an error that is sent to the client as defined in `SERVICE_ERRORS`, with `extras` added to the body. */
 export function serviceError(
   code: ServiceErrorCode,
   { extras = {}, message, ...options }: ErrorOptions & { extras?: ServiceErrorExtras; message?: string } = {},
@@ -89,7 +89,7 @@ export function serviceError(
   });
 }
 
-/** Whether something thrown is an error of the table. */
+/** Type guard for errors created by {@link serviceError}. */
 export function isServiceError(error: unknown): error is ServiceError {
   return error instanceof Error && 'errno' in error && 'extras' in error && 'code' in error;
 }

@@ -1,6 +1,6 @@
 /**
- * The mark that a sign-up appends to its sealed email code, as `<key id>.<ciphertext>.<mark>`. Releases without marks ignore it when they open the
- * code, and overwrite it when they replace the account. So an account without a mark was created by one of them, and never expires.
+ * The marker that sign-up appends to the encrypted email code, as `<key id>.<ciphertext>.<mark>`. Older releases ignore it when they decrypt the
+ * code, and overwrite it when they replace the account. An unmarked account was therefore created by an older release, and never expires.
  */
 
 /** `contested`: the account replaced one with another password, so the owner of the mailbox may not know this one. */
@@ -9,7 +9,7 @@ type SignUpMark = 'expires' | 'contested';
 /** An unverified account with a mark is deleted at this age. */
 export const UNVERIFIED_LIFETIME_MS = 30 * 86_400_000;
 
-/** Matches a sealed code with any mark in SQL's LIKE. */
+/** Matches an encrypted code with any mark in SQL's LIKE. */
 export const MARKED_CODE_PATTERN = '%.%.%';
 
 export function withSignUpMark(sealedEmailCode: string, mark: SignUpMark): string {

@@ -1,21 +1,26 @@
-/** The spelling of its address that an account's password was derived with: clients use the address as it was typed, in any case, as salt. Pure. */
+/**
+ * Tracks which spelling of an email address a password was derived with. Clients salt the password with the address
+ * exactly as typed, including case.
+ */
 
-/** What an account knows of the spellings of its address. */
+/** The account fields that determine the spelling. */
 export interface SpelledAccount {
-  /** The address as it was typed at sign-up; the first password was derived with it. */
+  /** The address as typed at sign-up, which salted the first password. */
   readonly email: string;
   readonly createdAt: number;
-  /** The generation of the current password; at sign-up it is `createdAt`. */
+  /** The generation of the current password. Equals `createdAt` at sign-up. */
   readonly generation: number;
-  /** The spelling that a password was derived with, or probably was; undefined where only `email` is known. */
+  /** The known or probable spelling used as the salt. Undefined if only `email` is known. */
   readonly spelling?: string | undefined;
-  /** The generation of the password that `spelling` was right for. For any other password it is a guess. */
+  /** The password generation for which `spelling` was confirmed. For any other generation, `spelling` is a guess. */
   readonly spellingGeneration?: number | undefined;
 }
 
 /**
- * The spellings that the account's password may have been derived with, the likeliest first; only one once a client signed in with it.
- * Old clients prove the old password with the spelling that the service names, and derive the new one with what was typed: mostly lower case.
+ * Returns the candidate spellings for the current password, most likely first. Returns only one after a sign-in has
+ * confirmed it.
+ * On a password change, old clients derive the old password with the spelling from the server, but the new one with the
+ * user's input (usually lowercase).
  */
 export function likelySpellings({
   email,

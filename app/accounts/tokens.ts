@@ -1,4 +1,4 @@
-/** Derives from a client's token the id and Hawk key that the service knows, and the key that wraps a bundle. */
+/** Derives the token id, Hawk key and bundle key from a client's token. */
 
 import { hkdfSync } from 'node:crypto';
 import type { Hex } from './hex.ts';
@@ -7,7 +7,10 @@ import { storedTokenId } from './sealing.ts';
 
 export const TOKEN_BYTES = 32;
 
-/** The kinds of token that clients sign requests with. The name is part of the derivation: a token of one kind is no token of another. */
+/**
+ * Token kinds that clients sign requests with. The name is an input to the derivation, so a token cannot be used as
+ * another kind.
+ */
 export const TOKEN_KINDS = [
   'sessionToken',
   'keyFetchToken',
@@ -17,7 +20,10 @@ export const TOKEN_KINDS = [
 ] as const;
 export type TokenKind = (typeof TOKEN_KINDS)[number];
 
-/** Prefixes of token ids in Authorization headers, for clients that send the id and sign nothing: each names the kind of token. */
+/**
+ * Prefixes that identify the token kind when a client sends the token id as a Bearer credential instead of signing with
+ * Hawk.
+ */
 const PREFIXES: Readonly<Record<TokenKind, string>> = {
   sessionToken: 'fxs',
   keyFetchToken: 'fxk',
@@ -27,18 +33,20 @@ const PREFIXES: Readonly<Record<TokenKind, string>> = {
 };
 const BEARER_ID = /^Bearer (fx[a-z]+)_([0-9a-f]{64})$/i;
 
-/** Reads a token id of this kind from an Authorization header, in lower case; undefined when there is none. */
+/**
+ * Returns the lowercase token id from an Authorization header, or undefined if the header has no token of this kind.
+ */
 export function tokenIdInHeader(kind: TokenKind, authorization: string): Hex | undefined {
   const [, prefix, id] = BEARER_ID.exec(authorization) ?? [];
   return prefix?.toLowerCase() === PREFIXES[kind] ? id?.toLowerCase() : undefined;
 }
 
-/** Secrets that OAuth clients send as they are, without a signature. */
+/** Tokens that OAuth clients send unsigned. */
 export type BearerTokenKind = 'authorizationCode' | 'refreshToken';
 
 const BEARER = /^Bearer ([0-9a-f]{64})$/i;
 
-/** The stored id of the refresh token in an Authorization header; undefined when there is none. */
+/** Returns the stored id of the refresh token in an Authorization header, or undefined if there is none. */
 export function refreshTokenInHeader(authorization: string | undefined): Hex | undefined {
   const [, token] = BEARER.exec(authorization ?? '') ?? [];
   return token === undefined ? undefined : storedBearerId('refreshToken', token);
@@ -50,19 +58,19 @@ export function storedBearerId(kind: BearerTokenKind, token: Hex): Hex {
 }
 
 interface TokenKeys {
-  /** 32 bytes; its hex is the Hawk id. Never stored: the store knows its SHA-256. */
+  /** 32 bytes, used in hex as the Hawk id. Only its SHA-256 is stored. */
   readonly tokenId: Buffer;
   /** 32 bytes; the Hawk key. */
   readonly hawkKey: Buffer;
-  /** 32 bytes; wraps what the token fetches. Never stored. */
+  /** 32 bytes. Encrypts the bundle that the token fetches. Never stored. */
   readonly bundleKey: Buffer;
 }
 
 /**
- * Derives the id and the keys of a token.
- * @param token 32 random bytes, given to the client once and never stored.
- * @returns three 32-byte buffers, cut in this order from 96 bytes of HKDF-SHA256 without salt.
- * @throws RangeError when `token` is not 32 bytes: our mistake, never a client's, so no client error fits it.
+ * Derives a token's id and keys.
+ * @param token 32 random bytes, returned to the client once and never stored.
+ * @returns three consecutive 32-byte slices of unsalted HKDF-SHA256 output.
+ * @throws RangeError if `token` is not 32 bytes, which is a server bug rather than a client error.
  * @see onepw protocol; RFC 5869
  */
 export function deriveToken(kind: TokenKind | BearerTokenKind, token: Uint8Array): TokenKeys {

@@ -1,11 +1,11 @@
-/** The names of a program and its system, read from a User-Agent header. */
+/** Extracts the application and operating system names from a User-Agent header. */
 
 interface KnownProgram {
   readonly program: string | undefined;
   readonly system: string | undefined;
 }
 
-/** The order matters: most browsers also name the browsers that they want to be taken for. */
+/** Order matters, because most browsers include other browsers' names for compatibility. */
 const PROGRAMS = [
   [/\bThunderbird\//, 'Thunderbird'],
   [/\b(?:Firefox|FxiOS)\/|^Firefox-(?:Android|iOS)-/, 'Firefox'],
@@ -18,7 +18,7 @@ const PROGRAMS = [
   [/\bSafari\//, 'Safari'],
 ] as const;
 
-/** The order matters: Android also names Linux, and an iPhone also names Mac. */
+/** Order matters: Android headers also contain "Linux", and iPhone headers also contain "Mac". */
 const SYSTEMS = [
   [/\bAndroid\b/, 'Android'],
   [/\b(?:iPhone|iPad|iPod|iOS)\b/, 'iOS'],
@@ -28,7 +28,7 @@ const SYSTEMS = [
   [/\bLinux\b|\bX11\b/, 'Linux'],
 ] as const;
 
-/** A program that is no browser begins with its own name. */
+/** Non-browser clients start the header with their product name. */
 const OWN_NAME = /^(?!Mozilla\/)([A-Za-z][\w.-]{0,39})(?:\/|$)/;
 
 export function knownProgram(userAgent: string): KnownProgram {

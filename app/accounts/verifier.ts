@@ -1,4 +1,4 @@
-/** From authPW to the value that a password is checked with: stretching, and the keys derived from the stretched password. */
+/** Server-side password hashing: stretches authPW and derives the verifier hash and wrapping key from the result. */
 
 import { hkdfSync, type ScryptOptions, scrypt } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -8,17 +8,18 @@ import { ONEPW_NAMESPACE } from './onepw-namespace.ts';
 const PASSWORD_BYTES = 32;
 
 /**
- * How an account's password is stretched.
- * 0: authPW XOR authSalt instead of scrypt, for test suites only. 1: scrypt, its lower-case hex text goes into HKDF, as the original server
- * shipped. 2: scrypt, its bytes go into HKDF, as the protocol is published.
+ * The password hashing scheme of an account.
+ * 0: authPW XOR authSalt instead of scrypt. For tests only.
+ * 1: scrypt, with the output passed to HKDF as lowercase hex, as in the original server.
+ * 2: scrypt, with the output passed to HKDF as bytes, as in the published protocol.
  */
 export type VerifierVersion = 0 | 1 | 2;
 
-/** 64 MiB and about 0.2 s a password. `maxmem` must exceed 128 * N * r: Node's default refuses this cost. */
+/** Costs 64 MiB and about 0.2 s per password. `maxmem` must exceed 128 * N * r, and Node's default is too low. */
 const SCRYPT_COST: ScryptOptions = { N: 65_536, r: 8, p: 1, maxmem: 128 * 65_536 * 8 + 1_048_576 };
 
 interface VerifierKeys {
-  /** 32 bytes; equal for two passwords only when the passwords are. */
+  /** 32 bytes. Compared with the stored value to verify the password. */
   readonly verifyHash: Buffer;
   /** 32 bytes; XOR with wrapWrapKb gives wrapKb. */
   readonly wrapwrapKey: Buffer;
@@ -27,11 +28,11 @@ interface VerifierKeys {
 const scryptAsync = promisify<Uint8Array, Uint8Array, number, ScryptOptions, Buffer>(scrypt);
 
 /**
- * Stretches a client's authPW with its account's salt.
- * @param authPW 32 bytes, as the client sent it.
- * @param authSalt 32 bytes, renewed at every password set.
- * @returns the keys that check the password and unwrap kB.
- * @throws RangeError when a value is not 32 bytes.
+ * Hashes a client's authPW with the account's salt.
+ * @param authPW 32 bytes, as sent by the client.
+ * @param authSalt 32 bytes, regenerated on every password change or reset.
+ * @returns the keys that verify the password and unwrap kB.
+ * @throws RangeError if a value is not 32 bytes.
  * @see onepw protocol, bigStretchedPW
  */
 export async function stretchPassword(password: {

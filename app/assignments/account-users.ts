@@ -1,4 +1,7 @@
-/** Token servers know an account as several users: one for each program with data of its own, and those whose data a move has set aside. */
+/**
+ * Maps an account to its token server users: one per application (Firefox, Thunderbird), plus one per data set retained
+ * during a migration.
+ */
 
 /** `UID[:thunderbird][:keptN]@HOST` */
 const ACCOUNT_USER = /^(([0-9a-f]{32})(?::thunderbird)?)(?::kept([1-9]\d{0,5}))?@([^@]+)$/;
@@ -6,14 +9,14 @@ const ACCOUNT_USER = /^(([0-9a-f]{32})(?::thunderbird)?)(?::kept([1-9]\d{0,5}))?
 export interface AccountUser {
   /** The account's uid. */
   readonly uid: string;
-  /** The uid, with the program if that is not Firefox. */
+  /** The uid, with an application suffix unless the application is Firefox. */
   readonly name: string;
-  /** The number of a kept data set; undefined for the user whom clients sync as. */
+  /** The number of a retained data set. Undefined for the active user, which clients sync as. */
   readonly kept: number | undefined;
   readonly host: string;
 }
 
-/** Splits a user's address; undefined if it does not have the form that an accounts service gives its users. */
+/** Parses a user's address. Returns undefined if it is not in the format that the accounts service issues. */
 export function parseAccountUser(email: string): AccountUser | undefined {
   const [, name, uid, kept, host] = ACCOUNT_USER.exec(email) ?? [];
   if (name === undefined || uid === undefined || host === undefined) return undefined;
@@ -21,16 +24,19 @@ export function parseAccountUser(email: string): AccountUser | undefined {
 }
 
 /**
- * The address of the user for Thunderbird's data: with one storage for both, each program would switch off what the other syncs.
- * @param firefoxUser `UID@HOST`. No issuer signs for an address with a colon before its host.
+ * Returns the user address for Thunderbird's data. If Firefox and Thunderbird shared storage, each would disable the
+ * other's sync engines.
+ * @param firefoxUser `UID@HOST`. The result cannot collide with a real user, because no issuer certifies a local part
+ * with a colon.
  */
 export function thunderbirdUser(firefoxUser: string): string {
   return firefoxUser.replace('@', ':thunderbird@');
 }
 
 /**
- * The address under which a further data set of a user is kept. No token is issued for it, and no purge deletes it while the account exists.
- * @param number from 1, without gaps
+ * Returns the address under which a user's extra data set is retained. It is never issued a token, and is not purged
+ * while the account exists.
+ * @param number consecutive, starting at 1
  */
 export function keptUser(user: string, number: number): string {
   return user.replace('@', `:kept${number}@`);

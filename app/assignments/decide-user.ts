@@ -1,27 +1,33 @@
-/** Whether a user of a service is let in, updated or given a node: decided by the proof of identity and the stored user. Pure. */
+/**
+ * Compares a credential's claims with the stored user and decides whether to accept, reject, update or assign the user.
+ * Pure functions.
+ */
 
-/** Values that order a user's credentials by age. Times are ms since the epoch; 0 means unknown. */
+/** Claims used to detect stale credentials. Times are ms since the epoch, and 0 means unknown. */
 export interface UserClaims {
-  /** Raised by each password set. */
+  /** Increases with every password change or reset. */
   readonly generation: bigint;
-  /** When the key was made whose hash is the client state. */
+  /** When the user's encryption key was created. */
   readonly keysChangedAt: bigint;
-  /** Hex of the first bytes of that hash; empty where a client has none. */
+  /** The first bytes of that key's hash, in hex. Empty if the client sends none. */
   readonly clientState: string;
 }
 
 /** A user as stored. */
 export interface KnownUser extends UserClaims {
-  /** Client states before the current one: none of them is accepted again. */
+  /** Previous client states, which are never accepted again. */
   readonly oldClientStates: readonly string[];
-  /** False once the node is gone or compromised, or the user was taken off it. */
+  /** False if the node was removed or compromised, or the user was unassigned from it. */
   readonly hasNode: boolean;
 }
 
-/** The generation of a user whose credentials are ended for good: no password set reaches it. Above 2^53, and so never a `number`. */
+/**
+ * Marks a permanently retired user: no password change can reach this generation. It exceeds 2^53, so it must stay a
+ * `bigint`.
+ */
 export const RETIRED_GENERATION = 2n ** 63n - 1n;
 
-/** Why a user is refused although the proof is genuine. */
+/** Reasons to reject a user whose credential is authentic. */
 export const REFUSALS = [
   'new-users-disabled',
   'keys-newer-than-generation',
@@ -35,7 +41,9 @@ export const REFUSALS = [
 ] as const;
 export type Refusal = (typeof REFUSALS)[number];
 
-/** The stored values behind these refusals only grow: an outdated copy refuses nobody whom the newest copy would let in. */
+/**
+ * These rejections depend on stored values that only grow, so a rejection based on a stale replica is still correct.
+ */
 const FINAL_REFUSALS: ReadonlySet<Refusal> = new Set([
   'empty-client-state',
   'stale-client-state',
@@ -45,16 +53,16 @@ const FINAL_REFUSALS: ReadonlySet<Refusal> = new Set([
 
 type UserDecision =
   | { readonly decision: 'accept' }
-  /** `isFinal`: the refusal also holds when other regions have newer data. */
+  /** `isFinal` is true if the rejection holds even when another region has newer data. */
   | { readonly decision: 'refuse'; readonly refusal: Refusal; readonly isFinal: boolean }
-  /** The new values are written into the user's existing record. */
+  /** Update the user's existing record with the new values. */
   | { readonly decision: 'raise'; readonly user: UserClaims }
-  /** The user gets a new record with a new storage id: on the same node, where the user still has one. */
+  /** Create a record with a new storage id, on the same node if the user still has one. */
   | { readonly decision: 'assign'; readonly user: UserClaims };
 
 /**
- * Decides about a user who came with a genuine proof. Of several refusals that fit, the first of this order is returned, since
- * clients and their test suites know it: keys newer than their generation, client state, old generation, old keys.
+ * Decides how to handle a user with an authentic credential. Clients and their test suites depend on the order of the
+ * checks: keys newer than generation, client state, old generation, old keys.
  */
 export function decideUser(
   known: KnownUser | undefined,
@@ -80,7 +88,7 @@ function refusalOf(known: KnownUser, claims: UserClaims): Refusal | undefined {
     return 'keys-newer-than-generation';
   const ofClientState = claims.clientState === known.clientState ? undefined : clientStateRefusal(known, claims);
   if (ofClientState !== undefined) return ofClientState;
-  // A retired user is refused also when the proof has no generation.
+  // Reject a retired user even if the credential has no generation.
   const isRetired = known.generation === RETIRED_GENERATION;
   if ((generation > 0n || isRetired) && generation < known.generation) return 'old-generation';
   if (keysChangedAt < known.keysChangedAt) return 'old-keys';
@@ -95,7 +103,7 @@ function clientStateRefusal(known: KnownUser, claims: UserClaims): Refusal | und
   return undefined;
 }
 
-/** The stored user, updated by the claims. Where the proof has no generation, newer keys mean that a password was set. */
+/** Merges the claims into the stored user. If the credential has no generation, newer keys imply a password change. */
 function raised(known: KnownUser, { generation, keysChangedAt, clientState }: UserClaims): UserClaims {
   const claimedGeneration = generation === 0n && keysChangedAt > known.keysChangedAt ? keysChangedAt : generation;
   return {

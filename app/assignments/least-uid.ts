@@ -1,11 +1,16 @@
-/** The lowest uid for new users at a given time: a store restored from a backup must not reuse uids that it has forgotten. */
+/**
+ * A time-based lower bound for new uids, so that a database restored from a backup does not reuse uids allocated after
+ * that backup.
+ */
 
-/** 2026-01-01. Storage servers on MySQL take numbers below 2^31: seconds since then reach that in 2094. */
+/**
+ * 2026-01-01. MySQL-backed storage servers require uids below 2^31, which the seconds since this date reach in 2094.
+ */
 const NUMBERS_SINCE = Date.UTC(2026, 0, 1);
 
 /**
- * The least uid for a user who is new now. A storage server gives a uid's data to whoever has the uid, so none may be used twice.
- * As long as fewer than one uid a second is given on average, no earlier one is higher.
+ * Returns the minimum uid for a new user. Storage servers key data by uid, so reusing one would expose another user's
+ * data. The result exceeds all earlier uids as long as fewer than one per second is allocated on average.
  * @param now ms since the epoch
  */
 export function leastUid(now: number): number {

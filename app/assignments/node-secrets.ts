@@ -1,4 +1,4 @@
-/** The secrets that nodes share with token servers, in the three forms that storage nodes know. */
+/** Secrets shared between token servers and storage nodes, in the three formats that storage nodes support. */
 
 import { hkdfSync } from 'node:crypto';
 import * as z from 'zod';
@@ -6,12 +6,12 @@ import * as z from 'zod';
 const DERIVATION_INFO = 'services.mozilla.com/mozsvc/v1/node_secret/';
 export const NODE_SECRETS_MAX = 8;
 const ADDRESS_CHARACTERS_MAX = 64;
-/** Printable characters, without the separators in the lists of storage nodes. */
+/** Excludes whitespace and the separators used in a storage node's secrets file. */
 const secretText = z.string().regex(/^[^\s,:]{32,256}$/);
 
-/** Of several secrets the newest signs; a node accepts them all, so that a rotation has no gap. */
+/** The newest secret signs tokens. A node accepts all of its secrets, so rotation causes no downtime. */
 export const nodeSecretsSchema = z.discriminatedUnion('kind', [
-  /** Secrets of each node, by its address, each valid from a time on (seconds): one node's can be replaced without touching the others. */
+  /** Per-node secrets keyed by node URL, each with a start time in seconds. Each node can be rotated independently. */
   z.strictObject({
     kind: z.literal('listed'),
     nodes: z.record(
@@ -22,9 +22,9 @@ export const nodeSecretsSchema = z.discriminatedUnion('kind', [
         .max(NODE_SECRETS_MAX),
     ),
   }),
-  /** Each node's secrets are derived from the masters and its address: a node alone is rotated only under a new address. */
+  /** Secrets derived from the master secrets and the node URL. Rotating a single node requires a new URL. */
   z.strictObject({ kind: z.literal('derived'), masters: z.array(secretText).min(1).max(NODE_SECRETS_MAX) }),
-  /** Every node has the same secrets: a thief of one node's secrets forges tokens for all. */
+  /** All nodes share the same secrets, so an attacker who compromises one node can forge tokens for all. */
   z.strictObject({ kind: z.literal('shared'), secrets: z.array(secretText).min(1).max(NODE_SECRETS_MAX) }),
 ]);
 export type NodeSecrets = z.infer<typeof nodeSecretsSchema>;
@@ -34,28 +34,28 @@ export function isNodeAddress(url: string): boolean {
   return url.length <= ADDRESS_CHARACTERS_MAX;
 }
 
-/** A secret, and from when on tokens are signed with it, in seconds since the epoch. */
+/** A secret and the time at which it starts signing tokens, in seconds since the epoch. */
 interface DatedSecret {
   readonly since: number;
   readonly secret: string;
 }
 
-/** The secrets of a node, oldest first; none for a node that a list does not have. A node accepts them all. */
+/** Returns all secrets that a node accepts, oldest first. Empty for an unlisted node. */
 export function secretsOf(secrets: NodeSecrets, node: string): readonly string[] {
   return datedSecrets(secrets, node).map(({ secret }) => secret);
 }
 
-/** The secret that tokens for a node are signed with: the newest whose time has come. @param now seconds since the epoch */
+/** Returns the node's newest active secret, which signs its tokens. @param now seconds since the epoch */
 export function signingSecretOf(secrets: NodeSecrets, node: string, now: number): string | undefined {
   return datedSecrets(secrets, node).findLast(({ since }) => since <= now)?.secret;
 }
 
-/** The newest secret of a node, if no token is signed with it yet. @param now seconds since the epoch */
+/** Returns the newest secret if it is not active yet. @param now seconds since the epoch */
 export function pendingSecretOf(secrets: readonly DatedSecret[], now: number): string | undefined {
   return secrets.findLast(({ since }) => since > now)?.secret;
 }
 
-/** A node's line in the file of secrets that storage nodes read: its address, and each secret with its time. */
+/** Formats a node's line in the secrets file that storage nodes read: `URL,SINCE:SECRET,...`. */
 export function secretsLine(secrets: NodeSecrets, node: string): string {
   return [node, ...datedSecrets(secrets, node).map(({ since, secret }) => `${since}:${secret}`)].join(',');
 }

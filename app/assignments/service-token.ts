@@ -1,4 +1,6 @@
-/** Tokens by which a storage node recognizes its users: making and opening them takes the node's secret. */
+/**
+ * Signs and verifies the tokens that authenticate users to a storage node. Both operations require the node's secret.
+ */
 
 import { timingSafeEqual } from 'node:crypto';
 import { hkdfSha256, hmacSha256 } from '../platform/hmac.ts';
@@ -8,16 +10,16 @@ const DERIVATION_INFO = 'services.mozilla.com/tokenlib/v1/derive/';
 
 const SIGNATURE_BYTES = 32;
 
-/** A token and its Hawk key; both are used as text, padding included. */
+/** A token and its Hawk key. Both are used as strings, including the base64 padding. */
 export interface ServiceToken {
   readonly id: string;
   readonly key: string;
 }
 
 /**
- * Prepares the making of tokens for one node.
- * @param secret of the node, used as text: a secret that looks like hex is not decoded.
- * @returns a function that makes a token of a payload. `salt` must be the payload's own member of that name.
+ * Creates a token signer for one node.
+ * @param secret the node's secret. It is used as text and never hex-decoded.
+ * @returns a function that signs a payload. The payload must include its `salt`.
  * @see tokenlib 2.0, make_token and get_derived_secret
  */
 export function createTokenSigner(
@@ -32,8 +34,8 @@ export function createTokenSigner(
 }
 
 /**
- * Opens a token as a storage node does.
- * @returns its payload and its Hawk key; undefined when it is not signed with the secret
+ * Verifies and decodes a token, as a storage node does.
+ * @returns the payload and Hawk key, or undefined if the token was not signed with this secret
  */
 export function openServiceToken(
   id: string,
@@ -55,7 +57,7 @@ function hawkKeyOf(secret: string, { id, salt }: { readonly id: string; readonly
   return base64(hkdfSha256(secret, { salt, info: DERIVATION_INFO + id }));
 }
 
-/** The alphabet for URLs, padded: storage nodes refuse the one without padding. */
+/** Padded base64url. Storage nodes reject the unpadded form. */
 function base64(bytes: Buffer): string {
   return bytes.toString('base64url').padEnd(4 * Math.ceil(bytes.length / 3), '=');
 }

@@ -1,12 +1,15 @@
 /** The services whose users are assigned to nodes. */
 
-/** Versions of each application, as paths name them. */
+/** The supported versions of each application, as they appear in URL paths. */
 export const APPLICATIONS: ReadonlyMap<string, readonly string[]> = new Map([['sync', ['1.5']]]);
 
-/** The service of Firefox Sync. */
+/** The service name for Firefox Sync. */
 export const SYNC_SERVICE = 'sync-1.5';
 
-/** Patterns of the services' endpoints, by the service's name: application and version with a dash between them. It inherits no names. */
+/**
+ * Endpoint URL patterns keyed by `APPLICATION-VERSION`. The null prototype keeps names such as `constructor` from
+ * matching.
+ */
 export const SERVICE_PATTERNS: Readonly<Record<string, string>> = Object.assign(Object.create(null), {
   [SYNC_SERVICE]: '{node}/1.5/{uid}',
 });

@@ -1,4 +1,7 @@
-/** The secret of token servers: the secrets that they share with each node, and the key that hides users' ids from nodes. */
+/**
+ * The token server's signing secret and its rotation. It holds the secrets shared with each storage node and the key
+ * that hashes user ids for metrics.
+ */
 
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
@@ -12,9 +15,12 @@ import {
 } from './node-secrets.ts';
 
 const KEY_BYTES = 32;
-/** How long a replaced secret is still needed: the longest life of a token, and two hours for clocks that differ. */
+/** How long a replaced secret is retained: the maximum token lifetime plus two hours of clock skew. */
 const NEEDED_SECONDS = 86_400 + 7200;
-/** The time of a secret that its node has not taken up yet, in seconds since the epoch: the year 2100, which every release reads as "not yet". */
+/**
+ * The placeholder start time (year 2100, in epoch seconds) of a secret that its node does not accept yet. Every release
+ * treats it as inactive.
+ */
 const WHEN_TAKEN = 4_102_444_800;
 
 export const signingSecretSchema = z.strictObject({
@@ -24,21 +30,25 @@ export const signingSecretSchema = z.strictObject({
 });
 export type SigningSecret = z.infer<typeof signingSecretSchema>;
 
-/** Makes the first signing secret, in which no node has one yet. */
+/** Creates the initial signing secret, with no node secrets. */
 export function createSigningSecret(): SigningSecret {
   const nodeSecrets: NodeSecrets = { kind: 'listed', nodes: {} };
   return { metricsKey: randomBytes(KEY_BYTES).toString('hex'), nodeSecrets };
 }
 
-/** Gives a node a secret unless it has one: without one no token for it can be made. @param now ms since the epoch */
+/**
+ * Adds a secret for the node if it has none. Tokens cannot be issued for a node without one. @param now ms since the
+ * epoch
+ */
 export function withNodeSecret(secret: SigningSecret, { node, now }: { node: string; now: number }): SigningSecret {
   const hasOne = secretsOf(secret.nodeSecrets, node).length > 0;
   return hasOne ? secret : withNewNodeSecret(secret, { node, now, from: now, others: 'kept' });
 }
 
 /**
- * Gives a node's new address the secrets of the latest address that has some, and drops those of all its other addresses.
- * @param addresses all that the node has had, the one that was in use last at the end
+ * Moves a node's secrets to its new URL from the most recent URL that has any, and removes the entries for its other
+ * URLs.
+ * @param addresses all URLs that the node has had, most recently used last
  */
 export function withMovedNodeSecrets(
   secret: SigningSecret,
@@ -58,41 +68,39 @@ interface NewNodeSecret {
   readonly node: string;
   /** ms since the epoch, as is `from`. */
   readonly now: number;
-  /** When tokens begin to be signed with it; undefined: once the node is known to accept it. */
+  /** When the secret starts signing tokens. If undefined, it stays pending until the node is known to accept it. */
   readonly from: number | undefined;
-  /** `kept`: older secrets stay for as long as tokens signed with them may be valid. */
+  /** `kept` retains older secrets while tokens signed with them may still be valid. */
   readonly others: 'kept' | 'dropped';
 }
 
 /**
- * Gives a node a new secret. If it has one that no token is signed with yet, that one stays, since the node may know it already, and gets
- * the new time. The first secret of a node signs at once.
- * @throws RangeError where nodes have no secrets of their own, or this one has too many.
+ * Adds a new secret for a node. An existing pending secret is reused with the new start time, because the node may
+ * already have it. A node's first secret is active immediately.
+ * @throws RangeError if secrets are not per-node, or the node has too many.
  */
 export function withNewNodeSecret(secret: SigningSecret, { node, now, from, others }: NewNodeSecret): SigningSecret {
   const { nodeSecrets } = secret;
   if (nodeSecrets.kind !== 'listed')
     throw new RangeError(
-      `nodes have ${nodeSecrets.kind} secrets, and none of their own: give the node another address`,
+      `nodes use ${nodeSecrets.kind} secrets, which cannot be rotated per node: give the node another address`,
     );
   const own = others === 'dropped' ? [] : datedSecrets(nodeSecrets, node);
   const seconds = Math.floor(now / 1000);
   const signing = own.filter(({ since }) => since <= seconds);
-  // Each signs until the next one does.
+  // A secret stops signing when the next one starts.
   const needed = signing.filter((_, index) => (signing[index + 1]?.since ?? seconds) > seconds - NEEDED_SECONDS);
   if (needed.length === NODE_SECRETS_MAX)
-    throw new RangeError(
-      `${node} has ${NODE_SECRETS_MAX} secrets that tokens may be signed with, and no room for another`,
-    );
+    throw new RangeError(`${node} already has the maximum of ${NODE_SECRETS_MAX} secrets, and all may still be in use`);
   const asked = from === undefined ? WHEN_TAKEN : Math.floor(from / 1000);
-  // Storage nodes distinguish secrets by their seconds.
+  // Storage nodes identify secrets by their timestamp, so each needs a different second.
   const since = Math.max(needed.length === 0 ? Math.min(asked, seconds) : asked, ...needed.map((one) => one.since + 1));
   const text = pendingSecretOf(own, seconds) ?? randomBytes(KEY_BYTES).toString('hex');
   const renewed = [...needed, { since, secret: text }];
   return { ...secret, nodeSecrets: { kind: 'listed', nodes: { ...nodeSecrets.nodes, [node]: renewed } } };
 }
 
-/** The secrets that sign once their nodes accept them, by node. */
+/** Returns the pending secrets by node. Each becomes active once its node accepts it. */
 export function pendingSecrets({ nodeSecrets }: SigningSecret): ReadonlyMap<string, string> {
   const listed = nodeSecrets.kind === 'listed' ? Object.entries(nodeSecrets.nodes) : [];
   return new Map(
@@ -102,7 +110,7 @@ export function pendingSecrets({ nodeSecrets }: SigningSecret): ReadonlyMap<stri
   );
 }
 
-/** Drops the secret that a node has not taken up yet; changes nothing where there is none. */
+/** Removes the node's pending secret, if any. */
 export function withoutPendingSecret(secret: SigningSecret, node: string): SigningSecret {
   const { nodeSecrets } = secret;
   if (nodeSecrets.kind !== 'listed' || !pendingSecrets(secret).has(node)) return secret;
@@ -110,7 +118,7 @@ export function withoutPendingSecret(secret: SigningSecret, node: string): Signi
   return { ...secret, nodeSecrets: { kind: 'listed', nodes: { ...nodeSecrets.nodes, [node]: known } } };
 }
 
-/** Signs tokens for a node with its new secret from now on; changes nothing where that secret is no longer waiting. */
+/** Activates the pending secret that a node has accepted. Does nothing if that secret is no longer pending. */
 export function withAcceptedSecret(
   secret: SigningSecret,
   { node, taken, now }: { readonly node: string; readonly taken: string; readonly now: number },

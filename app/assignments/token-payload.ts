@@ -1,19 +1,19 @@
-/** The payload of a service's token. */
+/** Builds the payload of a storage node token. */
 
 import { hmacSha256Text } from '../platform/hmac.ts';
 import type { UserClaims } from './decide-user.ts';
 
-/** Digits of ms since the epoch: ids of keys sort by time. */
+/** Timestamps are zero-padded so that key ids sort by time. */
 const KEY_TIME_DIGITS = 13;
 const HASHED_ID_CHARACTERS = 32;
 
 export interface TokenUser extends UserClaims {
-  /** Name of the user at the issuer, before the `@`; the whole address is `email`. */
+  /** The user's address, `NAME@ISSUER`. */
   readonly email: string;
-  /** The user's number on the node. */
+  /** The user's numeric id on the storage node. */
   readonly uid: number;
   readonly node: string;
-  /** The id of the requesting device, when the proof contains it. */
+  /** The id of the requesting device, if the credential includes it. */
   readonly deviceId: string | undefined;
 }
 
@@ -23,10 +23,10 @@ interface TokenPayload extends Readonly<Record<string, unknown>> {
 }
 
 /**
- * The payload of a token.
- * @param metricsKey text under which users are hashed, so that nodes can count them without knowing them.
+ * Builds a token payload.
+ * @param metricsKey the HMAC key for user ids, so that nodes can count users anonymously.
  * @param expiresAt seconds since the epoch.
- * @param salt ASCII, new for each token.
+ * @param salt ASCII, unique per token.
  */
 export function tokenPayload(
   user: TokenUser,
@@ -46,7 +46,7 @@ export function tokenPayload(
   };
 }
 
-/** Names the key that a user's data are encrypted with, by the time when it was made and its client state. */
+/** Identifies the user's encryption key by its creation time and client state. */
 function keyId({ generation, keysChangedAt, clientState }: UserClaims): string {
   const madeAt = String(keysChangedAt || generation).padStart(KEY_TIME_DIGITS, '0');
   return `${madeAt}-${Buffer.from(clientState, 'hex').toString('base64url')}`;
@@ -56,7 +56,7 @@ function hashedId(metricsKey: string, id: string): string {
   return hmacSha256Text(Buffer.from(metricsKey), id, 'hex').slice(0, HASHED_ID_CHARACTERS);
 }
 
-/** The URL of a user's data. @param pattern of the service, for example `{node}/1.5/{uid}` */
+/** Returns the URL of a user's data. @param pattern the service's endpoint pattern, for example `{node}/1.5/{uid}` */
 export function endpointOf(
   pattern: string,
   { node, uid, service }: { readonly node: string; readonly uid: number; readonly service: string },

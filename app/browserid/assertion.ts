@@ -1,4 +1,7 @@
-/** Backed assertions: a certificate that an issuer signed for a user's key, and what the user signed with that key. All checks but those of signatures. */
+/**
+ * Parses and validates BrowserID backed assertions: an issuer's certificate for a user's key, plus an assertion signed
+ * with that key. Signatures are verified separately.
+ */
 
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../platform/json-depth.ts';
 import type { SignedText } from './signatures.ts';
@@ -16,17 +19,17 @@ interface BackedAssertion {
   readonly assertion: SignedClaims;
 }
 
-/** The user and key that a certificate names, and its issuer. */
+/** The user, key and issuer from a certificate. */
 export interface AttestedUser {
   readonly email: string;
-  /** The host that must have signed the certificate: signatures are checked later. */
+  /** The host that claims to have signed the certificate. Not verified yet. */
   readonly issuer: string;
   readonly userKey: DescribedKey;
-  /** Further claims of the issuer. Whole numbers above 2^53 are `bigint`. */
+  /** The certificate's claims. Integers above 2^53 are `bigint`. */
   readonly claims: Claims;
 }
 
-/** Why an assertion is refused. */
+/** The reason for rejecting an assertion. */
 export type AssertionFault = 'malformed' | 'chain' | 'audience' | 'expired' | 'issuer' | 'signature';
 
 export class AssertionRefused extends Error {
@@ -38,16 +41,16 @@ export class AssertionRefused extends Error {
   }
 }
 
-/** Issuers back-date what they sign by this much, for clocks that are behind. */
+/** Allowed clock skew for `iat`. Issuers backdate certificates by the same amount. */
 const ISSUED_AHEAD_MS_MAX = 10_000;
 
 const EMAIL = /^[\w!#$%&'*+/=?^`{|}~.-]{1,64}@([\w.-]{1,190}(?::\d{1,5})?)$/;
 const HOST = /^[\w.-]{1,190}(?::\d{1,5})?$/;
 const BASE64URL = /^[\w-]+$/;
-/** A whole number of 16 or more digits, in the position of a JSON value. */
+/** Matches a JSON integer of 16 or more digits. */
 const LONG_NUMBER = /[:[,]\s*-?\d{16}/;
 
-/** Reads `certificate~assertion`, or the older bundle of both in base64url. @throws AssertionRefused */
+/** Parses `certificate~assertion` or the older base64url bundle format. @throws AssertionRefused */
 export function readBackedAssertion(text: string): BackedAssertion {
   const { certificates, assertion } = text.includes('~') ? splitParts(text) : readBundle(text);
   const [certificate, ...chain] = certificates;
@@ -73,7 +76,7 @@ function readBundle(text: string): Parts {
   return { certificates, assertion };
 }
 
-/** A compact JWS. @see RFC 7515, 3.1 */
+/** Parses a compact JWS. @see RFC 7515, 3.1 */
 function readSigned(text: string): SignedClaims {
   const [header = '', payload = '', signature = '', ...more] = text.split('.');
   if (more.length > 0 || !BASE64URL.test(signature)) throw malformed('a part is not signed text');
@@ -97,18 +100,18 @@ function readJson(base64url: string): Claims {
   return value as Claims;
 }
 
-/** Parses JSON without rounding large whole numbers. */
+/** A JSON.parse reviver that returns large integers as `bigint` instead of rounding them. */
 function exactly(_name: string, value: unknown, { source }: { readonly source?: string } = {}): unknown {
   const isRounded = typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(source ?? '');
   return isRounded ? BigInt(source ?? '') : value;
 }
 
 /**
- * Checks for whom an assertion was made, and that it is not too old. {@link checkCertificateTimes}, the issuer's right to speak for the user
- * and the signatures cost more, and are checked afterwards.
- * @param audience the origin that the assertion must be for.
+ * Validates the assertion's audience and expiry, and extracts the user. The caller then runs the more expensive checks:
+ * {@link checkCertificateTimes}, issuer trust and signatures.
+ * @param audience the expected origin.
  * @param now ms since the epoch.
- * @throws AssertionRefused with the first fault, in the order in which clients know them.
+ * @throws AssertionRefused for the first failed check. Clients depend on the order.
  */
 export function attestedUser(
   { certificate, assertion }: BackedAssertion,
@@ -130,7 +133,7 @@ export function checkCertificateTimes({ certificate }: BackedAssertion, now: num
   checkTimes(certificate.claims, now);
 }
 
-/** The host of an address. */
+/** Returns the domain of an email address. */
 export function hostOf(email: string): string {
   return email.slice(email.indexOf('@') + 1);
 }
@@ -147,7 +150,7 @@ function isTime(value: unknown): value is number | bigint {
   return typeof value === 'bigint' || (typeof value === 'number' && Number.isFinite(value));
 }
 
-/** Whether the asserted audience is the origin, in any spelling. */
+/** Whether the asserted audience equals the expected origin after URL normalization. */
 function isAudience(asserted: unknown, audience: string): boolean {
   if (typeof asserted !== 'string') return false;
   if (asserted === audience) return true;

@@ -1,21 +1,24 @@
-/** BrowserID certificates: a client's public key and its owner's account, signed by the identity provider. Pure. */
+/**
+ * Builds BrowserID certificates, in which the identity provider binds a client's public key to an account. Pure
+ * functions.
+ */
 
-/** Certificates are back-dated a little, for relying services whose clocks are behind. */
+/** Certificates are backdated to allow for clock skew at relying services. */
 const ISSUED_BEFORE_MS = 10_000;
 
 interface CertificateInput {
-  /** The account, 32 hex characters. */
+  /** The account id, 32 hex characters. */
   readonly uid: string;
-  /** Host of the identity provider's public URL, with its port where that is not the default one. */
+  /** The host of the identity provider's public URL, including any non-default port. */
   readonly domain: string;
   readonly email: string;
-  /** Rises with every password set. ms */
+  /** In ms. Increases with every password change or reset. */
   readonly generation: number;
-  /** When the session began. Seconds. */
+  /** When the session was created, in seconds. */
   readonly lastAuthAt: number;
-  /** When kB was last made anew. ms */
+  /** When kB last changed, in ms. */
   readonly keysChangedAt: number;
-  /** The device of the session, 32 hex characters. */
+  /** The session's device id, 32 hex characters. */
   readonly deviceId: string | null;
   /** The client's key, passed through unchanged. */
   readonly publicKey: Readonly<Record<string, unknown>>;
@@ -23,7 +26,7 @@ interface CertificateInput {
 }
 
 /**
- * The claims of a certificate. Times are ms, as BrowserID has them, but for `fxa-lastAuthAt`.
+ * Builds a certificate's claims. Times are in ms, as BrowserID specifies, except `fxa-lastAuthAt`.
  * @param now ms since the epoch.
  */
 export function certificatePayload(input: CertificateInput, now: number): Readonly<Record<string, unknown>> {
@@ -42,7 +45,7 @@ export function certificatePayload(input: CertificateInput, now: number): Readon
   };
 }
 
-/** The text that is signed: header and payload of a compact JWS. @see RFC 7515, 5.1 */
+/** Returns the JWS signing input: the encoded header and payload. @see RFC 7515, 5.1 */
 export function certificateSigningInput(kid: string, payload: Readonly<Record<string, unknown>>): string {
   const part = (value: unknown) => Buffer.from(JSON.stringify(value)).toString('base64url');
   return `${part({ alg: 'RS256', kid })}.${part(payload)}`;

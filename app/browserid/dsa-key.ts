@@ -1,8 +1,8 @@
-/** DSA keys and signatures from bare numbers. JWK has no DSA, and node:crypto reads only DER, so the DER is written here. */
+/** DER-encodes DSA keys and signatures from raw integers. JWK does not cover DSA, so node:crypto needs DER. */
 
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 
-/** Numbers as big-endian bytes. */
+/** DSA domain parameters as big-endian bytes. */
 export interface DsaGroup {
   readonly p: Buffer;
   readonly q: Buffer;
@@ -19,20 +19,20 @@ const ZERO = Buffer.of(0);
 const HIGHEST_BIT = 0x80;
 const LONG_FORM = 0x80;
 
-/** The public key `y` of a group. @throws what OpenSSL throws for an invalid key. @see RFC 3279, 2.3.2 */
+/** Imports the public key `y`. @throws the OpenSSL error if the key is invalid. @see RFC 3279, 2.3.2 */
 export function dsaPublicKey(group: DsaGroup, y: Buffer): KeyObject {
   const key = element(SEQUENCE, algorithm(group), element(BIT_STRING, ZERO, integer(y)));
-  // Reading a PEM is twice as fast as reading the same key in DER, for which node:crypto wants options.
+  // Importing PEM is twice as fast as importing DER, which requires an options object.
   return createPublicKey(`-----BEGIN PUBLIC KEY-----\n${key.toString('base64')}\n-----END PUBLIC KEY-----`);
 }
 
-/** The private key `x` of a group. @see RFC 5958 */
+/** Imports the private key `x`. @see RFC 5958 */
 export function dsaPrivateKey(group: DsaGroup, x: Buffer): KeyObject {
   const key = element(SEQUENCE, integer(ZERO), algorithm(group), element(OCTET_STRING, integer(x)));
   return createPrivateKey({ key, format: 'der', type: 'pkcs8' });
 }
 
-/** A signature in DER from its two numbers, which have equal length and follow each other. @see RFC 3279, 2.2.2 */
+/** Converts a signature from `r || s` (equal lengths) to DER. @see RFC 3279, 2.2.2 */
 export function dsaSignature(bytes: Buffer): Buffer {
   const half = bytes.length / 2;
   return element(SEQUENCE, integer(bytes.subarray(0, half)), integer(bytes.subarray(half)));
@@ -42,14 +42,16 @@ function algorithm({ p, q, g }: DsaGroup): Buffer {
   return element(SEQUENCE, DSA_IDENTIFIER, element(SEQUENCE, integer(p), integer(q), integer(g)));
 }
 
-/** A DER integer without leading zeros, but for the one that keeps a number with its highest bit set from being negative. */
+/**
+ * Encodes a DER INTEGER. Strips leading zeros, then adds one if the high bit is set so that the value stays positive.
+ */
 function integer(bytes: Buffer): Buffer {
   const first = bytes.findIndex((byte) => byte !== 0);
   const number = first < 0 ? ZERO : bytes.subarray(first);
   return (number[0] ?? 0) >= HIGHEST_BIT ? element(INTEGER, ZERO, number) : element(INTEGER, number);
 }
 
-/** A DER value of less than 64 KiB, with its type and length. */
+/** Encodes a DER tag, length and value. The value must be under 64 KiB. */
 function element(type: number, ...parts: readonly Buffer[]): Buffer {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   const lengthBytes = length < LONG_FORM ? [length] : [LONG_FORM + 2, length >> 8, length & 0xff];

@@ -1,4 +1,4 @@
-/** The public keys that clients have signed: RSA and DSA, in BrowserID's own form. */
+/** The schema of the RSA and DSA public keys that clients submit for certification, in BrowserID format. */
 
 import * as z from 'zod';
 
@@ -10,10 +10,10 @@ const number = z
   .max(NUMBER_CHARACTERS_MAX)
   .regex(/^[\w-]+$/);
 
-/** The members that a key of each algorithm needs. A missing one is reported in this order. */
+/** The required fields for each algorithm, in the order in which missing ones are reported. */
 const KEY_MEMBERS = { RS: ['n', 'e'], DS: ['y', 'p', 'q', 'g'] } as const;
 
-/** A client's key as it was sent; numbers are decimal, hexadecimal or base64url text, and are not checked. */
+/** A client's key as sent. Numbers are decimal, hex or base64url strings whose values are not validated. */
 export const clientPublicKey = z.strictObject({
   algorithm: z.enum(['RS', 'DS']),
   n: number.optional(),
@@ -26,7 +26,7 @@ export const clientPublicKey = z.strictObject({
 });
 type ClientPublicKey = z.infer<typeof clientPublicKey>;
 
-/** The first missing member that the key's algorithm needs. */
+/** Returns the first required field that the key lacks. */
 export function missingKeyMember(key: ClientPublicKey): string | undefined {
   return KEY_MEMBERS[key.algorithm].find((name) => key[name] === undefined);
 }

@@ -1,4 +1,7 @@
-/** Verifies an assertion's two signatures, the costly part of BrowserID: the issuer's on the certificate, and the user's on the assertion. */
+/**
+ * Verifies the issuer's signature on the certificate and the user's signature on the assertion. This is the
+ * CPU-intensive part of BrowserID.
+ */
 
 import { type KeyObject, verify } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
@@ -18,10 +21,10 @@ export interface SignedText {
   readonly signature: string;
 }
 
-/** All that it takes to verify a backed assertion. */
+/** The inputs for verifying a backed assertion. */
 export interface SignatureCheck {
   readonly certificate: SignedText;
-  /** The issuer's keys, each as JSON: one of them must have signed. */
+  /** The issuer's keys as JSON strings. One of them must have signed the certificate. */
   readonly issuerKeys: readonly string[];
   readonly assertion: SignedText;
   readonly userKey: DescribedKey;
@@ -35,22 +38,25 @@ const HASHES: Readonly<Record<BrowserIdAlgorithm, string>> = {
   DS256: 'sha256',
 };
 
-/** Issuers are few, and every request needs their keys. */
+/** The size of the issuer key cache. There are few issuers, and every request needs their keys. */
 const ISSUER_KEYS_MAX = 1000;
 
 /** The arguments of one call of node:crypto's `verify`. */
 interface Verification {
   readonly hash: string;
   readonly text: Buffer;
-  /** No options: passing any costs node:crypto as much as an RSA signature. The defaults are PKCS #1 v1.5, and DER. */
+  /**
+   * A bare key, because passing options costs node:crypto as much as an RSA signature. The defaults are PKCS #1 v1.5
+   * and DER.
+   */
   readonly key: KeyObject;
   readonly signature: Buffer;
   readonly isRsa: boolean;
 }
 
 /**
- * Makes a verifier, which remembers issuers' keys.
- * @returns `check`, which verifies in the calling thread, and `checkLater`, which verifies DSA signatures on libuv's threads.
+ * Creates a verifier that caches issuer keys.
+ * @returns `check`, which is synchronous, and `checkLater`, which verifies DSA signatures on the libuv thread pool.
  */
 export function createSignatureVerifier(): {
   check(check: SignatureCheck): boolean;
@@ -73,13 +79,16 @@ export function createSignatureVerifier(): {
   };
 }
 
-/** RSA verification with a small exponent takes less CPU time than the switch to another thread and back; DSA takes several times more. */
+/**
+ * Verifies RSA synchronously, because with a small exponent that is cheaper than a thread switch. DSA costs several
+ * times more, so it uses the thread pool.
+ */
 async function isAnyRight(verifications: readonly Verification[]): Promise<boolean> {
   for (const one of verifications) if (one.isRsa ? isRight(one) : await isRightLater(one)) return true;
   return false;
 }
 
-/** Undefined where the header's algorithm does not fit the key. */
+/** Returns an empty array if the algorithm or signature length does not match the key. */
 function verificationOf({ algorithm, text, signature }: SignedText, key: VerificationKey | undefined): Verification[] {
   if (key === undefined || key.algorithm !== algorithm) return [];
   const bytes = Buffer.from(signature, 'base64url');

@@ -1,4 +1,4 @@
-/** The document by which relying services learn an identity provider's keys. Pure. */
+/** Builds the BrowserID support document, which publishes the identity provider's keys to relying services. */
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
 
@@ -9,7 +9,7 @@ export interface PublishedKey {
   readonly e: string;
 }
 
-/** The published form of an RSA public key. @throws RangeError when the key is of another kind. */
+/** Converts an RSA public key to its published form. @throws RangeError if the key is not RSA. */
 export function publishedKey(kid: string, key: KeyObject): PublishedKey {
   const { n, e, kty } = createPublicKey(key.export({ type: 'spki', format: 'pem' })).export({ format: 'jwk' });
   if (kty !== 'RSA' || n === undefined || e === undefined) throw new RangeError(`key ${kid} must be RSA, got ${kty}`);
@@ -17,11 +17,10 @@ export function publishedKey(kid: string, key: KeyObject): PublishedKey {
 }
 
 /**
- * The support document of `/.well-known/browserid`.
- * @param keys the signing key first, then previous and next ones: verifiers of the old form read only
- * the first.
- * @returns that first key in BrowserID's own form, with numbers in decimal, and all keys as JWKs: a verifier that
- * reads the list takes a number in decimal for one in base64url, and refuses the whole document.
+ * Builds the document served at `/.well-known/browserid`.
+ * @param keys the current signing key, followed by the previous and next keys. Legacy verifiers read only the first.
+ * @returns the first key in BrowserID format (decimal numbers) and all keys as JWKs. The list must use base64url:
+ * verifiers would misread decimal numbers there and reject the whole document.
  */
 export function supportDocument(keys: readonly [PublishedKey, ...PublishedKey[]]): Readonly<Record<string, unknown>> {
   const [{ n, e }] = keys;

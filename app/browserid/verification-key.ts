@@ -1,4 +1,6 @@
-/** Verification keys from public keys in BrowserID's forms: five kinds and sizes are accepted, and no others. */
+/**
+ * Imports BrowserID public keys for signature verification. Only five combinations of algorithm and size are accepted.
+ */
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import * as z from 'zod';
@@ -9,8 +11,8 @@ const NUMBER_CHARACTERS_MAX = 620;
 const number = z.string().min(1).max(NUMBER_CHARACTERS_MAX);
 
 /**
- * A key in any form that has been published: BrowserID's own with decimal (RS) or hexadecimal (DS) numbers, the same of version
- * 2012.08.15 with numbers in base64url, and a JWK. Other members are ignored.
+ * A key in any published format: original BrowserID with decimal (RS) or hex (DS) numbers, BrowserID version 2012.08.15
+ * with base64url numbers, or JWK. Unknown fields are ignored.
  */
 export const describedKey = z.union([
   z.object({
@@ -34,7 +36,9 @@ export const describedKey = z.union([
 ]);
 export type DescribedKey = z.infer<typeof describedKey>;
 
-/** RS: RSA with PKCS #1 v1.5 and SHA-256 whatever the size. DS: DSA with SHA-1 or SHA-256, by the size. */
+/**
+ * RS is RSA with PKCS #1 v1.5 and SHA-256 for all key sizes. DS is DSA with SHA-1 or SHA-256, depending on key size.
+ */
 export type BrowserIdAlgorithm = 'RS64' | 'RS128' | 'RS256' | 'DS128' | 'DS256';
 
 export interface VerificationKey {
@@ -46,17 +50,17 @@ export interface VerificationKey {
 type Encoding = 'decimal' | 'hex' | 'base64url';
 
 const RSA_ALGORITHMS: Readonly<Record<number, BrowserIdAlgorithm>> = { 512: 'RS64', 1024: 'RS128', 2048: 'RS256' };
-/** By the bit lengths of p and q. */
+/** Keyed by the bit lengths of p and q. */
 const DSA_ALGORITHMS: Readonly<Record<string, BrowserIdAlgorithm>> = { '1024/160': 'DS128', '2048/256': 'DS256' };
 /** A larger exponent would make each verification as costly as a signature. */
 const EXPONENT_BITS_MAX = 32;
 
-/** Makes a verification key. @returns undefined when the key is invalid, or of a size that BrowserID does not have. */
+/** @returns undefined if the key is invalid or its size is not defined by BrowserID. */
 export function importVerificationKey(described: DescribedKey): VerificationKey | undefined {
   try {
     return 'n' in described ? importRsaKey(described) : importDsaKey(described);
   } catch {
-    // Texts that are no numbers, and numbers that OpenSSL refuses as a key.
+    // A number was malformed, or OpenSSL rejected the key.
     return undefined;
   }
 }
@@ -83,7 +87,7 @@ function importDsaKey(described: Extract<DescribedKey, { y: string }>): Verifica
   return { algorithm, key: dsaPublicKey(group, y), signatureBytes: 2 * group.q.length };
 }
 
-/** A JWK that also has BrowserID's `algorithm` member has its numbers in base64url, like any JWK. */
+/** A JWK always uses base64url, even if it also has BrowserID's `algorithm` field. */
 function encodingOf(described: DescribedKey, own: Encoding): Encoding {
   return described.kty !== undefined || ('version' in described && described.version !== undefined) ? 'base64url' : own;
 }
@@ -91,12 +95,12 @@ function encodingOf(described: DescribedKey, own: Encoding): Encoding {
 const HEX = /^[0-9a-fA-F]+$/;
 const BASE64URL = /^[\w-]+$/;
 
-/** @returns the number's bytes without leading zeros. @throws Error when the text is no positive number. */
+/** @returns the number's bytes without leading zeros. @throws Error if the text is not a positive number. */
 function bytesOf(text: string, encoding: Encoding): Buffer {
   const bytes =
     encoding === 'base64url' ? fromBase64url(text) : fromHex(encoding === 'hex' ? text : hexOfDecimal(text));
   const first = bytes.findIndex((byte) => byte !== 0);
-  if (first < 0) throw new RangeError('a number of a key must be positive');
+  if (first < 0) throw new RangeError('key parameters must be positive');
   return first === 0 ? bytes : bytes.subarray(first);
 }
 

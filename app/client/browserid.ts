@@ -1,4 +1,6 @@
-/** Backed assertions: a client proves to a relying service who its user is, with its own key and a certificate for that key. */
+/**
+ * Creates BrowserID key pairs and backed assertions, which a client uses to authenticate its user to a relying service.
+ */
 
 import { utf8ToBytes } from '@noble/hashes/utils.js';
 import type { BrowserIdPublicKey } from './client.ts';
@@ -8,15 +10,15 @@ const MODULUS_BITS = 2048;
 const PUBLIC_EXPONENT = new Uint8Array([1, 0, 1]);
 
 export interface BrowserIdKeyPair {
-  /** The form of the key that the service signs certificates for; numbers in decimal. */
+  /** The public key in the format that the service certifies, with decimal numbers. */
   readonly publicKey: BrowserIdPublicKey;
-  /** Cannot be exported from the platform's key store. */
+  /** Not extractable. */
   readonly privateKey: CryptoKey;
 }
 
 /**
- * Makes an RSA key pair. That is slow: use the pair for all certificates that are requested.
- * @throws DOMException or TypeError where the platform has no WebCrypto, such as on a page without TLS.
+ * Generates an RSA key pair. This is slow, so reuse the pair for all certificates.
+ * @throws DOMException or TypeError if WebCrypto is unavailable, for example on a page served without TLS.
  */
 export async function makeBrowserIdKeyPair(): Promise<BrowserIdKeyPair> {
   const { subtle } = globalThis.crypto;
@@ -27,12 +29,12 @@ export async function makeBrowserIdKeyPair(): Promise<BrowserIdKeyPair> {
 }
 
 /**
- * Signs a statement that the certificate's owner is visiting a service.
- * @param certificate as the accounts service signed it for this key pair.
- * @param audience the relying service's origin; the assertion is good nowhere else.
+ * Signs an assertion for a relying service.
+ * @param certificate the certificate that the accounts service issued for this key pair.
+ * @param audience the relying service's origin. The assertion is valid only there.
  * @param expiresAt ms since the epoch.
- * @returns certificate and assertion as one text, as relying services take them.
- * @see BrowserID, backed assertion; RFC 7515, compact serialisation
+ * @returns `certificate~assertion`, the format that relying services accept.
+ * @see BrowserID, backed assertion; RFC 7515, compact serialization
  */
 export async function makeBackedAssertion(
   { privateKey }: BrowserIdKeyPair,

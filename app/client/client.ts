@@ -1,4 +1,4 @@
-/** The client library of the accounts service, for Node and browsers. Sessions and tokens are values; the client stores none. */
+/** The accounts API client for Node and browsers. It stores no sessions or tokens: callers pass them to each method. */
 
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import { AccountsError } from './errors.ts';
@@ -39,18 +39,18 @@ export type {
 const ERRNO_EMAIL_CASE = 120;
 const TIMEOUT_MS = 30_000;
 const RETRIES_MAX = 3;
-/** The retry delay that the service requests while a part of it is unavailable. */
+/** Matches the retry delay that the service returns during a partial outage. */
 const RETRY_AFTER_MS_MAX = 30_000;
 
 export type AccountsClientOptions = Pick<TransportOptions, 'url'> &
   Partial<TransportOptions> & {
-    /** Replaces the password stretching, for callers that already hold credentials, such as load generators. */
+    /** Overrides password hashing, for callers that already have credentials, such as load generators. */
     readonly deriveCredentials?: (email: string, password: string) => Promise<ClientCredentials>;
   };
 
 export type AccountsClient = ReturnType<typeof createAccountsClient>;
 
-/** Makes a client. Its methods throw AccountsError for refusals, by errno, and NetworkError. */
+/** Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure. */
 export function createAccountsClient({ deriveCredentials = stretchCredentials, ...options }: AccountsClientOptions) {
   const transport = createTransport({
     fetch: (...parameters) => globalThis.fetch(...parameters),
@@ -72,7 +72,10 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
   ) => transport.send({ method: 'POST', path, body, ...(token === undefined ? {} : { token }) }) as Promise<Answer>;
   const session = (token: string) => deriveTokenKeys('sessionToken', token);
 
-  /** Sends a request with the credentials of an address. If the service names another spelling of the address, tries once more with that one. */
+  /**
+   * Sends a password-authenticated request. If the service returns a different spelling of the email address, retries
+   * once with that spelling.
+   */
   const withStoredSpelling = async <Answer>(
     { email, password }: { email: string; password: string },
     ask: (credentials: ClientCredentials, retried: boolean) => Promise<Answer>,
@@ -162,13 +165,13 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
 
     sessionStatus: (sessionToken: string) =>
       get<{ uid: string; state: string }>('/v1/session/status', session(sessionToken)),
-    /** Ends this session, or another of the same account, named by its token id. */
+    /** Revokes this session, or the same account's session with the given token id. */
     destroySession: (sessionToken: string, otherTokenId?: string) =>
       post('/v1/session/destroy', { customSessionToken: otherTokenId }, session(sessionToken)),
 
     emailStatus: (sessionToken: string) =>
       get<{ email: string; verified: boolean } & MailStatus>('/v1/recovery_email/status', session(sessionToken)),
-    /** @returns whether the mail before this one could be sent */
+    /** @returns the delivery status of the previous email */
     resendVerifyCode: (sessionToken: string, mail: MailOptions = {}) =>
       post<MailStatus>('/v1/recovery_email/resend_code', { ...mail }, session(sessionToken)),
     /** `sessionToken` is needed only after an error with `extras.sessionRequired`. */
@@ -187,7 +190,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       (await post<{ cert: string }>('/v1/certificate/sign', { publicKey, duration: durationMs }, session(sessionToken)))
         .cert,
 
-    /** Changes the password and keeps the keys. @returns the session that replaces the one given, if one was. */
+    /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
     changePassword: async ({
       email,
       oldPassword,
@@ -229,7 +232,9 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
 
     sendForgotCode: (email: string, mail: MailOptions = {}) =>
       post<ForgotCodeSent>('/v1/password/forgot/send_code', { email, ...mail }),
-    /** Mails the same code again. The service knows the address from the token; the original service requires it all the same. */
+    /**
+     * Resends the same code. This service gets the address from the token, but the original server requires `email`.
+     */
     resendForgotCode: (passwordForgotToken: string, email: string, mail: MailOptions = {}) =>
       post<ForgotCodeSent>(
         '/v1/password/forgot/resend_code',
@@ -247,7 +252,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       return (await post<{ accountResetToken: string }>('/v1/password/forgot/verify_code', { code }, token))
         .accountResetToken;
     },
-    /** Sets a new password and, with it, a new kB. @returns a session if one was requested */
+    /** Resets the password, which also replaces kB. @returns a session if one was requested */
     resetAccount: async ({
       accountResetToken,
       email,
@@ -284,33 +289,33 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       sessionToken: string,
       { sessionTokenId, refreshTokenId }: Pick<AttachedClient, 'sessionTokenId' | 'refreshTokenId'>,
     ) => post('/v1/account/attached_client/destroy', { sessionTokenId, refreshTokenId }, session(sessionToken)),
-    /** Signs out every attached client except that of this session. */
+    /** Signs out every attached client except the current one. */
     endOtherClients: (sessionToken: string) =>
       post('/v1/account/attached_client/destroy_others', {}, session(sessionToken)),
 
-    /** How much the account stores by Firefox Sync. */
+    /** Returns the account's Firefox Sync storage usage. */
     syncData: (sessionToken: string) => get<SyncData>('/v1/account/sync_data', session(sessionToken)),
-    /** Deletes what the account stores by Firefox Sync. Devices that are signed in upload theirs again. */
+    /** Deletes the account's Firefox Sync data. Signed-in devices will upload their data again. */
     deleteSyncData: ({ email, password }: { email: string; password: string }) =>
       withStoredSpelling({ email, password }, ({ email: salted, authPW }) =>
         post<Pick<SyncData, 'isStoredHere'>>('/v1/account/sync_data/destroy', { email: salted, authPW }),
       ),
 
-    /** Makes a code that an OAuth client exchanges for tokens. */
+    /** Creates an authorization code, which an OAuth client exchanges for tokens. */
     authorize: (sessionToken: string, parameters: AuthorizationParameters) =>
       post<{ code: string; state: string; redirect: string; scope: string }>(
         '/v1/oauth/authorization',
         { ...parameters },
         session(sessionToken),
       ),
-    /** An access token for the session itself, as Firefox requests one. */
+    /** Exchanges the session for an access token, as Firefox does. */
     accessToken: (sessionToken: string, { clientId, scope }: { clientId: string; scope: string }) =>
       post<{ access_token: string; expires_in: number }>(
         '/v1/oauth/token',
         { grant_type: 'fxa-credentials', client_id: clientId, scope },
         session(sessionToken),
       ),
-    /** By scope, when its keys were made; empty for scopes without keys. */
+    /** Returns the key rotation timestamp for each scope. Scopes without keys are omitted. */
     scopedKeyData: (sessionToken: string, { clientId, scope }: { clientId: string; scope: string }) =>
       post<Readonly<Record<string, { readonly keyRotationTimestamp: number }>>>(
         '/v1/account/scoped-key-data',
@@ -332,7 +337,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       withStoredSpelling({ email, password }, ({ email: salted, authPW }) =>
         post('/v1/account/lock', { email: salted, authPW }),
       ),
-    /** @returns whether the mail before this one could be sent */
+    /** @returns the delivery status of the previous email */
     sendUnlockCode: (email: string, mail: MailOptions = {}) =>
       post<MailStatus>('/v1/account/unlock/resend_code', { email, ...mail }),
     unlockAccount: ({ uid, code }: { uid: string; code: string }) =>

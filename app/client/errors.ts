@@ -1,8 +1,11 @@
-/** The errors of the client library: refusals of the accounts service, by number, and failures of the network. */
+/** Error classes of the client library: API errors and network failures. */
 
 import { SERVICE_ERRORS, type ServiceErrorCode } from '../accounts/service-errors.ts';
 
-/** The service refused a request. `errno` is the reason; `extras` has further members of the answer, such as `email` or `retryAfter`. */
+/**
+ * The service rejected a request. `errno` identifies the reason, and `extras` holds additional response fields such as
+ * `email` or `retryAfter`.
+ */
 export class AccountsError extends Error {
   override readonly name = 'AccountsError';
   readonly errno: number;
@@ -18,13 +21,13 @@ export class AccountsError extends Error {
     this.extras = extras;
   }
 
-  /** Whether this is the refusal with that name. */
+  /** Whether this error matches the given error code. */
   is(code: ServiceErrorCode): boolean {
     return SERVICE_ERRORS[code].errno === this.errno && SERVICE_ERRORS[code].statusCode === this.statusCode;
   }
 }
 
-/** The service could not be reached, did not answer in time, or its answer was invalid. */
+/** The service was unreachable, timed out or returned an invalid response. */
 export class NetworkError extends Error {
   override readonly name = 'NetworkError';
 }

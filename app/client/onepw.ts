@@ -1,4 +1,4 @@
-/** The client's side of onepw: derives what is sent to the server from a password, and the keys from the server's bundle. */
+/** The client side of the onepw protocol: derives credentials from a password and decrypts the server's key bundle. */
 
 import { hkdf } from '@noble/hashes/hkdf.js';
 import { hmac } from '@noble/hashes/hmac.js';
@@ -10,15 +10,15 @@ import { ONEPW_NAMESPACE } from '../accounts/onepw-namespace.ts';
 const QUICK_STRETCH_ROUNDS = 1000;
 const KEY_BYTES = 32;
 
-/** The key bundle was changed on its way, or belongs to another token. */
+/** The key bundle was modified in transit or belongs to another token. */
 export class KeyBundleBroken extends Error {
   override readonly name = 'KeyBundleBroken';
 }
 
 export interface ClientCredentials {
-  /** The e-mail address in the salt: another spelling of it gives other credentials. */
+  /** The email address used as the salt. A different spelling yields different credentials. */
   readonly email: string;
-  /** 64 hex characters; proves the password to the server. */
+  /** 64 hex characters. Sent to the server in place of the password. */
   readonly authPW: string;
   /** 32 bytes; never leaves the client. */
   readonly unwrapBkey: Uint8Array;
@@ -56,17 +56,17 @@ export function deriveTokenKeys(kind: ClientTokenKind, token: string): ClientTok
 }
 
 export interface AccountKeys {
-  /** 64 hex characters; lasts as long as the account. */
+  /** 64 hex characters. Never changes. */
   readonly kA: string;
-  /** 64 hex characters; lasts until the password is reset by mail. */
+  /** 64 hex characters. Changes when the password is reset by email. */
   readonly kB: string;
 }
 
 /**
- * Opens a key bundle.
- * @param bundle 192 hex characters, as GET /account/keys answers.
+ * Verifies and decrypts a key bundle.
+ * @param bundle 192 hex characters, as returned by GET /account/keys.
  * @returns kA and wrapKb, 32 bytes each.
- * @throws KeyBundleBroken when its MAC is not right.
+ * @throws KeyBundleBroken if the MAC is invalid.
  */
 export function openKeyBundle(bundleKey: Uint8Array, bundle: string): { kA: Uint8Array; wrapKb: Uint8Array } {
   const keys = derive(bundleKey, 'account/keys', 3 * KEY_BYTES);
@@ -74,13 +74,13 @@ export function openKeyBundle(bundleKey: Uint8Array, bundle: string): { kA: Uint
   const ciphertext = bytes.subarray(0, 2 * KEY_BYTES);
   const expected = hmac(sha256, keys.subarray(0, KEY_BYTES), ciphertext);
   if (bytes.length !== 3 * KEY_BYTES || !equalBytes(expected, bytes.subarray(2 * KEY_BYTES))) {
-    throw new KeyBundleBroken('the key bundle does not open');
+    throw new KeyBundleBroken('failed to decrypt the key bundle');
   }
   const plain = xor(ciphertext, keys.subarray(KEY_BYTES));
   return { kA: plain.subarray(0, KEY_BYTES), wrapKb: plain.subarray(KEY_BYTES) };
 }
 
-/** XORs two equally long byte strings: wraps and unwraps kB. */
+/** XORs two byte arrays of equal length. Used to wrap and unwrap kB. */
 export function xor(left: Uint8Array, right: Uint8Array): Uint8Array {
   return left.map((byte, index) => byte ^ (right[index] ?? 0));
 }

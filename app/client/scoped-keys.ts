@@ -1,4 +1,4 @@
-/** The key that Sync encrypts with: derived from kB on the client, and encrypted so that only the browser can read it. */
+/** Derives the Sync encryption key from kB on the client, and encrypts it to the browser's public key. */
 
 import { hkdf } from '@noble/hashes/hkdf.js';
 import { sha256 } from '@noble/hashes/sha2.js';
@@ -10,21 +10,21 @@ import { SYNC_SCOPE } from '../oauth/scopes.ts';
 const SYNC_KEY_BYTES = 64;
 const FINGERPRINT_BYTES = 16;
 
-/** A key of one scope, as browsers take it. */
+/** A scoped key in the JWK format that browsers expect. */
 export interface ScopedKey {
   readonly kty: 'oct';
   readonly scope: string;
-  /** base64url of 64 bytes: the first half encrypts, the other signs. */
+  /** 64 bytes in base64url: the encryption key followed by the signing key. */
   readonly k: string;
-  /** When kB was made, in ms, and the beginning of kB's SHA-256 in base64url. The client sends it to the token server. */
+  /** kB's creation time in ms and a base64url prefix of its SHA-256. The client sends this to the token server. */
   readonly kid: string;
 }
 
 /**
- * Derives the key of Sync, which is older than other scoped keys and has its own derivation.
+ * Derives the Sync key, which predates other scoped keys and uses a different derivation.
  * @param options.kB 64 hex characters
  * @param options.keysChangedAt ms
- * @param options.scope the scope that the browser requested. @default that of Firefox
+ * @param options.scope the scope that the browser requested. @default the Firefox Sync scope
  */
 export function deriveSyncKey({
   kB,
@@ -47,9 +47,9 @@ export function deriveSyncKey({
 }
 
 /**
- * Encrypts keys for a browser.
- * @param keysJwk its public key on P-256, as base64url of a JWK
- * @throws where the page has no WebCrypto, since it is served neither by https nor from this machine
+ * Encrypts scoped keys as a JWE for the browser.
+ * @param keysJwk the browser's P-256 public key, as a base64url-encoded JWK
+ * @throws if WebCrypto is unavailable because the page is not served over HTTPS or from localhost
  * @see RFC 7516, 7.1; RFC 7518, 4.6
  */
 export async function encryptForBrowser(keys: readonly ScopedKey[], keysJwk: string): Promise<string> {

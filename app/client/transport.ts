@@ -1,4 +1,4 @@
-/** Requests to the accounts service: signed where necessary, with a time limit, and retried where that is safe. */
+/** The client's HTTP transport: Hawk signing, timeouts and safe retries. */
 
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
@@ -11,30 +11,30 @@ const CONTENT_TYPE = 'application/json';
 const ERRNO_TIMESTAMP = 111;
 const ERRNO_TOO_MANY = 114;
 const ERRNO_UNAVAILABLE = 201;
-/** The retry delay where the service names none. */
+/** The default retry delay if the response specifies none. */
 const RETRY_AFTER_SECONDS = 1;
 const NONCE_BYTES = 6;
 
 export interface TransportOptions {
-  /** The service's public URL: host and port are under the MAC of each request. */
+  /** The service's public URL. Each request's MAC covers the host and port. */
   readonly url: string;
   readonly fetch: typeof globalThis.fetch;
   readonly now: () => number;
   readonly random: (bytes: number) => Uint8Array;
-  /** For one request and its whole answer. */
+  /** The timeout for one request, including the response body. */
   readonly timeoutMs: number;
-  /** Retries of a request that was refused because the service was busy, or requests came too often. */
+  /** The maximum number of retries after a rate limit or service-unavailable error. */
   readonly retriesMax: number;
-  /** Longest delay before a retry. When the service asks for a longer one, the caller gets the error at once. */
+  /** The maximum retry delay. If the service requests a longer one, the error is thrown immediately. */
   readonly retryAfterMsMax: number;
   readonly pause: (ms: number) => Promise<void>;
-  /** The Accept-Language of each request; the platform's own where unset. */
+  /** The Accept-Language header. Defaults to the platform's value. */
   readonly language: string | undefined;
 }
 
 export interface ClientRequest {
   readonly method: 'GET' | 'POST';
-  /** Below the public URL, with the query. */
+  /** The path relative to the public URL, including the query string. */
   readonly path: string;
   readonly body?: Readonly<Record<string, unknown>>;
   /** Signs the request. */
@@ -81,11 +81,13 @@ export function createTransport(options: TransportOptions): Transport {
     });
     if (status === 200) return answer;
     const { errno, message, code: _code, error: _error, info: _info, ...extras } = answer;
-    if (typeof errno !== 'number') throw new NetworkError(`the answer was ${status} without an errno`);
+    if (typeof errno !== 'number') throw new NetworkError(`the response had status ${status} but no errno`);
     throw new AccountsError(String(message), { errno, statusCode: status, extras });
   };
 
-  /** Adopts the service's clock for signatures. @returns whether the error contained it */
+  /**
+   * Corrects for clock skew using the server time in a timestamp error. @returns whether the error included that time
+   */
   const setClock = ({ errno, extras: { serverTime } }: AccountsError): boolean => {
     if (errno !== ERRNO_TIMESTAMP || typeof serverTime !== 'number') return false;
     clockOffsetMs = 1000 * serverTime - now();
@@ -124,9 +126,9 @@ export function createTransport(options: TransportOptions): Transport {
 }
 
 /**
- * Requests that may be sent again. One that came too often was refused before any work. A 503 may come after the work was done: then only reads
- * and idempotent requests may. Spending a one-time token, setting a password and sending a mail are not repeated without the caller's
- * knowledge.
+ * Whether a request can be retried. A rate-limited request is always safe, because it was rejected before any work. A
+ * 503 can follow a completed write, so only reads and idempotent requests are retried. Requests that consume a one-time
+ * token, set a password or send email are left to the caller.
  */
 function isSafeToRepeat({ method, path }: ClientRequest, { errno }: AccountsError): boolean {
   if (errno === ERRNO_TOO_MANY) return true;
@@ -157,14 +159,14 @@ async function exchange(
       referrerPolicy: 'no-referrer',
     });
     const answer: unknown = await response.json();
-    if (typeof answer !== 'object' || answer === null) throw new NetworkError('the answer was no object');
+    if (typeof answer !== 'object' || answer === null) throw new NetworkError('the response was not a JSON object');
     return {
       status: response.status,
       answer: Array.isArray(answer) ? { list: answer } : (answer as Record<string, unknown>),
     };
   } catch (cause) {
     if (cause instanceof NetworkError) throw cause;
-    throw new NetworkError('the service did not answer', { cause });
+    throw new NetworkError('the service did not respond', { cause });
   }
 }
 

@@ -1,6 +1,6 @@
-/** The values that the client library takes and returns. */
+/** Parameter and result types of the client library. */
 
-/** Where a mail's link leads in the end, and what is passed on to the page there. */
+/** Parameters that are passed through an emailed link to its page, including the redirect target. */
 export interface MailOptions {
   readonly service?: string;
   readonly redirectTo?: string;
@@ -28,13 +28,13 @@ export interface Device {
   readonly pushPublicKey: string | null;
 }
 
-/** Whether the mail with the code could be sent. */
+/** The delivery status of the email with the code. */
 export interface MailStatus {
-  /** ms; when sending last failed. The service keeps trying. */
+  /** When sending last failed, in ms. The service keeps retrying. */
   readonly mailFailedAt?: number;
 }
 
-/** `mailFailedAt` is about the mail before this one. */
+/** `mailFailedAt` refers to the previous email. */
 export interface ForgotCodeSent extends MailStatus {
   readonly passwordForgotToken: string;
   readonly ttl: number;
@@ -42,7 +42,7 @@ export interface ForgotCodeSent extends MailStatus {
   readonly tries: number;
 }
 
-/** Something that is signed in to an account: a device, a session without one, or an OAuth client. */
+/** A client that is signed in to an account: a device, a session without one, or an OAuth client. */
 export interface AttachedClient {
   readonly clientId: string | null;
   readonly deviceId: string | null;
@@ -53,13 +53,13 @@ export interface AttachedClient {
   readonly name: string | null;
   /** ms */
   readonly lastAccessTime: number;
-  /** ms; when it last got a token for Firefox Sync. Older services do not say. */
+  /** When the client last got a Firefox Sync token, in ms. Older servers omit this. */
   readonly lastSyncTime?: number | null;
   readonly userAgent: string;
 }
 
 export interface SyncData {
-  /** False: another service has the data, and this one knows nothing of them. */
+  /** False if the data is on an external storage node, whose usage is unknown. */
   readonly isStoredHere: boolean;
   /** Bytes by collection, for example `bookmarks`. */
   readonly collections: Readonly<Record<string, number>>;
@@ -86,5 +86,5 @@ export type DeviceChange = Partial<Pick<Device, 'id' | 'name' | 'type'>> & {
   readonly pushAuthKey?: string;
 };
 
-/** A client's public key in BrowserID's form. */
+/** A client's public key in BrowserID format. */
 export type BrowserIdPublicKey = Readonly<Record<string, string>> & { readonly algorithm: 'RS' | 'DS' };

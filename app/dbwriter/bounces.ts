@@ -1,4 +1,4 @@
-/** Mails that came back: how SES reports them, by way of SNS into a queue, and what they mean for their accounts. */
+/** Handles email bounces and complaints, which SES delivers through SNS to an SQS queue. */
 
 import * as z from 'zod';
 import type { Log } from '../platform/log.ts';
@@ -12,7 +12,10 @@ const recipients = z.array(z.object({ emailAddress: z.string().max(320) })).max(
 const bounce = z.object({ bounceType: z.string(), bouncedRecipients: recipients });
 const complaint = z.object({ complainedRecipients: recipients });
 
-/** What SES gives to SNS, as an identity tells it, and as a configuration set does; members that we do not read are let be. */
+/**
+ * SES identity notifications use `notificationType`, and configuration set events use `eventType`. Other fields are
+ * ignored.
+ */
 const sesNotification = z.union([
   z.object({ notificationType: z.literal('Bounce'), bounce }),
   z.object({ notificationType: z.literal('Complaint'), complaint }),
@@ -25,26 +28,27 @@ interface BounceNotice {
   readonly email: string;
 }
 
-/** No client asks for what a mail's fate brings about. */
+/** A placeholder requester, because bounces do not come from a client. */
 const REQUESTER = { clientAddress: 'bounces' };
 
 /**
- * Handles a message of the queue of bounces. One that is no notification is logged and removed: it would come again for ever.
+ * Handles one message from the bounce queue. An invalid message is logged and dropped, so that it is not redelivered
+ * forever.
  */
 export async function handleBounceMessage(body: string, parts: Parameters<typeof handleBounce>[1]): Promise<void> {
   const notices = readBounceMessage(body);
-  if (notices === undefined) parts.log.warn('a message in the queue of bounces is no notification');
+  if (notices === undefined) parts.log.warn('ignored a bounce queue message that is not an SES notification');
   for (const notice of notices ?? []) await handleBounce(notice, parts);
 }
 
-/** Deletes an unverified account whose mail is undeliverable or unwanted; for a verified one, only a log line is written. */
+/** Deletes an unverified account after a hard bounce or complaint. For a verified account, only logs the event. */
 export async function handleBounce(
   { kind, email }: BounceNotice,
   { store, now, log }: { store: AccountStore; now: () => number; log: Log },
 ): Promise<void> {
   const account = await accountOfAddress(store, email, REQUESTER);
   if (account === undefined) {
-    log.info({ bounce: kind, outcome: 'unknown-account' }, 'a mail came back');
+    log.info({ bounce: kind, outcome: 'unknown-account' }, 'email bounce or complaint received');
     return;
   }
   const at = now();
@@ -53,10 +57,13 @@ export async function handleBounce(
     onlyUnverified: true,
     events: [deleteEvent(account.uid, at)],
   });
-  log.info({ bounce: kind, uid: account.uid, outcome }, 'a mail came back');
+  log.info({ bounce: kind, uid: account.uid, outcome }, 'email bounce or complaint received');
 }
 
-/** What a queue's message says of addresses: nothing for a bounce that may pass, undefined for what is no notification. */
+/**
+ * Extracts the affected addresses from a queue message. Returns an empty list for a transient bounce, and undefined for
+ * an invalid message.
+ */
 export function readBounceMessage(body: string): readonly BounceNotice[] | undefined {
   const parsed = sesNotification.safeParse(readTopicMessage(body));
   return parsed.success ? noticesOf(parsed.data) : undefined;

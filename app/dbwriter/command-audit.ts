@@ -11,7 +11,7 @@ export interface AuditFields {
   client?: string;
 }
 
-/** What commands have in common, where they have it. */
+/** Optional fields that many command inputs share. */
 interface AuditedInput {
   readonly uid?: unknown;
   readonly clientAddress?: string;
@@ -20,7 +20,7 @@ interface AuditedInput {
 
 const current = new AsyncLocalStorage<AuditFields>();
 
-/** Names the account of the running command, for commands whose input has only a token or an email address. */
+/** Records the account of the running command, for commands whose input has only a token or an email address. */
 export function auditAccount(uid: string): void {
   const fields = current.getStore();
   if (fields !== undefined) fields.uid = uid;

@@ -1,4 +1,4 @@
-/** The keyring for data that only dbwriters may open, parsed from its secret. */
+/** Creates and parses the secret that holds the dbwriter's encryption keyring. */
 
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
@@ -9,13 +9,13 @@ const KEY = z.string().regex(/^[0-9a-f]{64}$/);
 const KEY_BYTES = 32;
 const KEY_ID = z.string().regex(/^[a-z0-9-]{1,16}$/);
 
-/** The keyring as its secret holds it. */
+/** The JSON schema of the keyring secret. */
 export const keyringSecret = z
   .strictObject({
     currentKeyId: KEY_ID,
-    /** Every key that may still be needed to open something, by id. */
+    /** All keys that may still be needed for decryption, by id. */
     keys: z.record(KEY_ID, KEY),
-    /** Hashes the keys of the abuse limits' counters. */
+    /** The key used to hash the ids of rate limit counters. */
     limitsKey: KEY,
   })
   .refine(({ currentKeyId, keys }) => keys[currentKeyId] !== undefined, { path: ['currentKeyId'] });
@@ -25,12 +25,12 @@ interface DbwriterKeys {
   readonly limitsKey: Buffer;
 }
 
-/** Makes the first keyring, as its secret holds it. */
+/** Generates the initial keyring secret. */
 export function createKeyring(): z.infer<typeof keyringSecret> {
   return { currentKeyId: '1', keys: { '1': newKey() }, limitsKey: newKey() };
 }
 
-/** Reads the keyring. @throws SecretUnavailable that names the member at fault. */
+/** Loads the keyring. @throws SecretUnavailable naming the invalid field. */
 export async function readKeyring(reference: string): Promise<DbwriterKeys> {
   const secret = await readJsonSecret(reference, keyringSecret);
   return { keyring: keyringOf(secret), limitsKey: Buffer.from(secret.limitsKey, 'hex') };

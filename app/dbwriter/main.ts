@@ -1,4 +1,4 @@
-/** The process of a dbwriter. */
+/** Entry point of the dbwriter service. */
 
 import { randomBytes } from 'node:crypto';
 import { SYNC_SERVICE } from '../assignments/services.ts';
@@ -42,7 +42,7 @@ await runService({
     const config = readDbwriterConfig(environment);
     const { keyring, limitsKey } = await readKeyring(config.DBWRITER_SEALING_KEYRING_SECRET);
     const now = Date.now;
-    // The issuer, as certificates name it.
+    // The issuer host, as it appears in certificates.
     const accountsHost = new URL(config.DBWRITER_PUBLIC_URL).host;
     const store = openStore({
       settings: storeOf('DBWRITER', config),
@@ -128,7 +128,7 @@ await runService({
             onMessage: (body) => handleBounceMessage(body, { store, now, log }),
           });
     if (config.DBWRITER_STORE === 'cassandra') await openAtStart(store);
-    // Opens the store now rather than at the first write. A failure is logged by the store itself, and tried again later.
+    // Connect now instead of at the first write. The store logs a failure itself and retries later.
     store
       .ping()
       .then(() => addStorageNode(store, config))
@@ -156,7 +156,10 @@ await runService({
   },
 });
 
-/** Adds the storage node of a single machine, unless it is known. One on this machine that it takes the place of goes, if nobody has it. */
+/**
+ * Registers the storage node of a single-host deployment if it is new, then removes any previous loopback node that has
+ * no users.
+ */
 async function addStorageNode(
   store: Pick<Store, 'addNode' | 'nodesOf' | 'removeNode'>,
   { DBWRITER_STORAGE_NODE: node, DBWRITER_STORAGE_NODE_CAPACITY: capacity }: DbwriterConfig,
@@ -174,7 +177,7 @@ function storageServiceOf(config: DbwriterConfig) {
   return { storage: client, close };
 }
 
-/** The embedded store ends credentials at services by itself: there a relay is only needed for other receivers. */
+/** The SQLite store revokes token server credentials itself, so it needs a relay only to publish to SNS. */
 async function startRelay(
   config: DbwriterConfig,
   { accountsHost, ...parts }: { store: Store; accountsHost: string; now: () => number; log: Log },
@@ -195,6 +198,6 @@ async function openTransport(config: DbwriterConfig) {
   if (config.DBWRITER_MAIL_TRANSPORT === 'smtp' && host !== undefined && port !== undefined)
     return openSmtpTransport({ host, port, tls, tlsFirst, login, publicUrl: config.DBWRITER_PUBLIC_URL });
   const { DBWRITER_SES_REGION: region } = config;
-  if (region === undefined) throw new RangeError('the schema lets no other settings through');
+  if (region === undefined) throw new RangeError('unreachable: the config schema requires SMTP or SES settings');
   return openSesTransport({ region, configurationSet: config.DBWRITER_SES_CONFIGURATION_SET });
 }

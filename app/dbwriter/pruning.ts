@@ -1,16 +1,16 @@
-/** Removes expired rows from time to time. */
+/** Periodically deletes expired rows. */
 
 import type { Log } from '../platform/log.ts';
 import type { AccountStore, PruneOptions } from '../storage/ports.ts';
 import { startRegularWork } from './regular-work.ts';
 
 const EVERY_MS = 60_000;
-/** Rows in one step: few enough that a write has to wait for some milliseconds only. */
+/** Small enough that a batch blocks other writes for only a few milliseconds. */
 const ROWS_MAX = 200;
-/** Steps in a row while there is more; the rest is removed the next time. */
+/** Batches per run. Any remaining rows are deleted in the next run. */
 const STEPS_MAX = 50;
 
-/** Starts pruning; several dbwriters may prune one store. @returns a function that stops it, and resolves when the current step has ended. */
+/** Starts pruning. Safe to run on several dbwriters. @returns a stop function that waits for the current batch. */
 export function startPruning({
   store,
   keep,

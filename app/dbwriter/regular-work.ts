@@ -1,18 +1,18 @@
-/** Work that a dbwriter repeats in the background. */
+/** Runs a background task at a fixed interval. */
 
 import type { Log } from '../platform/log.ts';
 import { StoreUnavailable } from '../storage/errors.ts';
 
 interface RegularWork {
   readonly everyMs: number;
-  /** Should end soon once the signal is aborted. */
+  /** Should return promptly once the signal is aborted. */
   readonly work: (signal: AbortSignal) => Promise<void>;
-  /** The log message of a failure. An unavailable store is not logged here: the next run tries again. */
+  /** Logged when the task throws. StoreUnavailable is not logged, because the next run retries. */
   readonly fault: string;
   readonly log: Log;
 }
 
-/** Repeats the work, one run after another. @returns a function that stops it, and resolves when the current run has ended */
+/** Starts the task. Runs never overlap. @returns a stop function that waits for the current run */
 export function startRegularWork({ everyMs, work, fault, log }: RegularWork): () => Promise<void> {
   const stopping = new AbortController();
   let running: Promise<void> | undefined;

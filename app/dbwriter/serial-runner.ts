@@ -1,10 +1,10 @@
-/** Runs work on the same thing one after another, and other work at once. */
+/** Serializes tasks that share a key. Tasks with different keys run concurrently. */
 
-/** Does work when all that came before it under its key has ended, whatever became of that. */
+/** Runs `work` after all earlier tasks with the same key have resolved or rejected. */
 type RunSerially = <Result>(key: string, work: () => Promise<Result>) => Promise<Result>;
 
 export function createSerialRunner(): RunSerially {
-  /** By key, the end of the latest work. */
+  /** For each key, a promise that resolves when its last task settles. */
   const ends = new Map<string, Promise<void>>();
   return (key, work) => {
     const done = (ends.get(key) ?? Promise.resolve()).then(work);

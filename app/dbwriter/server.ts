@@ -1,4 +1,7 @@
-/** The HTTP server of the dbwriter: each command of a table is a route, which only the callers of that table may use. */
+/**
+ * The dbwriter's HTTP server. Each command is a route, and each calling service may use only the commands in its own
+ * table.
+ */
 
 import type { FastifyError, FastifyInstance, FastifyReply } from 'fastify';
 import { logConnectionFailures } from '../platform/connection-log.ts';
@@ -13,19 +16,21 @@ import type { CommandTable, WriterOf } from '../storage/commands/table.ts';
 import { StoreUnavailable } from '../storage/errors.ts';
 import { auditFieldsOf, withAudit } from './command-audit.ts';
 
-/** The largest input is a message to a device, as JSON within JSON: each of its characters takes at most three bytes. All others are small. */
+/**
+ * Sized for the largest input, a device message. It is JSON nested in JSON and takes up to three bytes per character.
+ */
 const BODY_BYTES_MAX = 3 * DEVICE_COMMAND_CHARACTERS_MAX + 16_384;
 const RETRY_AFTER_SECONDS = 5;
 
-/** Who may call, and for what. */
+/** A calling service: its shared secrets and the commands that it may run. */
 interface Caller {
   readonly secrets: PairSecrets;
   readonly table: CommandTable;
-  // A lookup by name loses the types of a command's input and outcome; `callerOf` has checked that they are the table's.
+  // Lookup by name erases the input and outcome types. `callerOf` has already checked them against the table.
   readonly commands: Readonly<Record<string, (input: never) => Promise<{ readonly outcome: string }>>>;
 }
 
-/** Lets callers with the secrets use the commands of a table. */
+/** Authorizes the holder of `secrets` to run the commands in `table`. */
 export function callerOf<const Table extends CommandTable>(
   table: Table,
   { commands, secrets }: { readonly commands: WriterOf<Table>; readonly secrets: PairSecrets },
@@ -35,21 +40,21 @@ export function callerOf<const Table extends CommandTable>(
 
 interface DbwriterServerOptions {
   readonly log: Log;
-  /** Callers by the name of their cluster. */
+  /** Callers by service name. */
   readonly callers: Readonly<Record<string, Caller>>;
   /** This service's URL as its callers configure it. */
   readonly url: string;
-  /** Resolves when the store answers. */
+  /** Resolves if the store is reachable. */
   readonly ping: () => Promise<void>;
   readonly writesMax: number;
-  /** Keys the hashes of client addresses in the log. @default they are not logged */
+  /** The key for hashing client IP addresses in the log. @default addresses are not logged */
   readonly hashKey?: Uint8Array;
   readonly now: () => number;
   readonly tls?: HttpServerOptions['tls'];
   readonly drainMs: number;
 }
 
-/** Makes the server; the caller starts and closes it. */
+/** Creates the server. The caller starts and closes it. */
 export function createDbwriterServer(options: DbwriterServerOptions): FastifyInstance {
   const { log, callers, url, ping, writesMax, hashKey, now, tls, drainMs } = options;
   const app = createHttpServer({ bodyBytesMax: BODY_BYTES_MAX, drainMs, tls });

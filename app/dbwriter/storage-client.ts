@@ -1,4 +1,6 @@
-/** Opens the connection to the storage service when it is first needed: few people look at what they store, and its client takes memory. */
+/**
+ * Connects to the Sync storage service lazily, because its client uses memory and few users view their storage usage.
+ */
 
 import { readPairSecrets } from '../platform/secrets.ts';
 import type { ServiceCaller } from '../platform/service-call/caller.ts';
@@ -6,7 +8,7 @@ import type { StorageClient } from '../syncstorage/client.ts';
 
 const CONNECTIONS_MAX = 4;
 const CALLS_MAX = 32;
-/** Below the time for which webheads wait for a dbwriter. */
+/** Shorter than the webheads' timeout for dbwriter calls. */
 const CALL_MS_MAX = 1500;
 
 export interface StorageConnection {

@@ -1,4 +1,4 @@
-/** The webheads' client of the keysigner. */
+/** The client that webheads use to call the keysigner. */
 
 import * as z from 'zod';
 import type { PublishedKey } from '../browserid/support-document.ts';
@@ -7,28 +7,28 @@ import { NeighbourUnavailable, type ServiceCaller } from '../platform/service-ca
 import { createSignatureCaller } from './signature-caller.ts';
 import type { AccessTokenRequest, CertificateRequest } from './signer.ts';
 
-/** No keysigner can be reached now. */
+/** No keysigner is reachable. */
 export class KeysignerUnavailable extends Error {
   override readonly name = 'KeysignerUnavailable';
 }
 
-/** Maximum ages of published keys: while the keysigner answers, and while it does not. */
+/** Cache lifetimes of the public keys: in normal operation, and during a keysigner outage. */
 const KEYS_FRESH_MS = 10_000;
 const KEYS_STALE_MS_MAX = 86_400_000;
-/** While no keysigner answers, known keys are returned at once; it is asked again, and the failure logged, this often. */
+/** The retry and logging interval during an outage. Between retries, cached keys are returned immediately. */
 const ASK_AGAIN_MS = 2000;
 
 const publishedKey = z.object({ kid: z.string(), n: z.string(), e: z.string() });
 const keysAnswer = z.object({
   keys: z.tuple([publishedKey], publishedKey),
-  // During a rollout, keysigners of the previous release may answer, which had no such keys.
+  // During a rollout, a keysigner from the previous release may respond without token keys.
   tokenKeys: z.array(publishedKey).default([]),
 });
-/** Each list begins with the key that signs. */
+/** The first key in each list is the current signing key. */
 export interface PublishedKeys {
-  /** Keys of certificates. */
+  /** Keys that verify certificates. */
   readonly keys: readonly [PublishedKey, ...PublishedKey[]];
-  /** Keys of access tokens; empty where the keysigner signs no such tokens yet. */
+  /** Keys that verify access tokens. Empty if the keysigner does not sign access tokens yet. */
   readonly tokenKeys: readonly PublishedKey[];
 }
 
@@ -44,19 +44,19 @@ type AccessTokenOutcome =
 
 export interface KeysignerClient {
   /**
-   * @param options.isTimed adds `hopMs` to a signed certificate: the duration of the call less the time spent in the keysigner. An older
-   * keysigner does not report that time, and `hopMs` is then missing.
-   * @throws KeysignerUnavailable within the caller's time limit
+   * @param options.isTimed adds `hopMs` to the result: the call duration minus the time spent in the keysigner. Omitted
+   * if an older keysigner does not report that time.
+   * @throws KeysignerUnavailable within the caller's timeout
    */
   signCertificate(request: CertificateRequest, options?: { readonly isTimed: boolean }): Promise<SignedOutcome>;
-  /** @throws as above */
+  /** @throws KeysignerUnavailable within the caller's timeout */
   signAccessToken(request: AccessTokenRequest): Promise<AccessTokenOutcome>;
   /**
-   * The keys to publish. They are cached for 10 s, and for a day while no keysigner answers.
-   * @throws KeysignerUnavailable when none answers and the cached keys are older than a day.
+   * Returns the public keys. They are cached for 10 s, or up to a day during an outage.
+   * @throws KeysignerUnavailable if no keysigner responds and the cache is more than a day old.
    */
   publishedKeys(): Promise<PublishedKeys>;
-  /** Resolves if a keysigner answers now. @throws KeysignerUnavailable */
+  /** Resolves if a keysigner responds. @throws KeysignerUnavailable */
   ping(): Promise<void>;
 }
 
@@ -68,9 +68,11 @@ export function createKeysignerClient({
   log,
 }: {
   caller: ServiceCaller;
-  /** Has its own connections: where AWS KMS signs certificates, access tokens and keys need not wait for it. */
+  /**
+   * A separate connection pool, so that certificate signing in AWS KMS does not delay access token and key requests.
+   */
   certificateCaller: ServiceCaller;
-  /** Signatures of each kind that may be waited for. */
+  /** The maximum number of pending signatures of each kind. */
   signaturesMax: number;
   now: () => number;
   log: Log;
@@ -112,14 +114,14 @@ export function createKeysignerClient({
       if (statusCode === 429) return { outcome: 'too-many-requests', retryAfterSeconds: retryAfterOf(body) };
       if (statusCode === 400 && hasText(body, 'error') && body.error === 'duration too long')
         return { outcome: 'duration-too-long' };
-      throw new KeysignerUnavailable(`the keysigner answered ${statusCode}`);
+      throw new KeysignerUnavailable(`the keysigner returned status ${statusCode}`);
     },
     signAccessToken: async (request) => {
       const { statusCode, body } = await unlessGone(callForAccessToken(request));
       if (statusCode === 200 && hasText(body, 'accessToken'))
         return { outcome: 'signed', accessToken: body.accessToken };
       if (statusCode === 429) return { outcome: 'too-many-requests', retryAfterSeconds: retryAfterOf(body) };
-      throw new KeysignerUnavailable(`the keysigner answered ${statusCode}`);
+      throw new KeysignerUnavailable(`the keysigner returned status ${statusCode}`);
     },
     ping: async () => {
       await askKeys();
@@ -132,7 +134,7 @@ export function createKeysignerClient({
         .catch((error: unknown) => {
           failedAt = now();
           if (known === undefined || age() > KEYS_STALE_MS_MAX) throw error;
-          log.warn({ err: error, learntAt: known.learntAt }, 'no keysigner answers: publishing the last known keys');
+          log.warn({ err: error, learntAt: known.learntAt }, 'no keysigner responded: publishing the cached keys');
           return known.published;
         })
         .finally(() => {
@@ -145,7 +147,7 @@ export function createKeysignerClient({
 
 async function unlessGone<Answer>(asked: Promise<Answer>): Promise<Answer> {
   return asked.catch((cause: unknown) => {
-    if (cause instanceof NeighbourUnavailable) throw new KeysignerUnavailable('no keysigner answered', { cause });
+    if (cause instanceof NeighbourUnavailable) throw new KeysignerUnavailable('no keysigner responded', { cause });
     throw cause;
   });
 }

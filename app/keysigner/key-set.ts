@@ -1,4 +1,7 @@
-/** Signing keys over time: the next key is published before it signs, and the previous one stays published afterwards. */
+/**
+ * Signing key rotation. The next key is published before it starts signing, and the previous key stays published
+ * afterwards.
+ */
 
 import { generateKeyPair, randomBytes } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -7,7 +10,10 @@ import * as z from 'zod';
 const HOUR_MS = 3_600_000;
 /** Relying services cache support documents for less than this. */
 export const PUBLISHED_BEFORE_SIGNING_MS = 24 * HOUR_MS;
-/** How long a previous key is needed: certificates live for 24 hours, access tokens for less, and caches last as long again. */
+/**
+ * How long a previous key stays published: 24 hours for certificates to expire (access tokens expire sooner), plus 24
+ * hours for caches.
+ */
 export const PUBLISHED_AFTER_SIGNING_MS = 48 * HOUR_MS;
 export const MODULUS_BITS = 2048;
 const KID_BYTES = 4;
@@ -16,14 +22,14 @@ const pem = z.string().max(8192).startsWith('-----BEGIN ');
 const keyOfSet = z.strictObject({
   kid: z.string().regex(/^[a-z0-9-]{1,64}$/),
   state: z.enum(['next', 'current', 'previous']),
-  /** When the key got its current state. ms */
+  /** When the key entered its current state, in ms. */
   since: z.int().nonnegative(),
   publicKeyPem: pem,
-  /** Previous keys have no private part. */
+  /** Absent for previous keys. */
   privateKeyPem: pem.optional(),
 });
 
-/** A key set as its secret holds it. */
+/** The JSON schema of a key set secret. */
 export const keySetSchema = z
   .strictObject({ keys: z.array(keyOfSet).min(1).max(8) })
   .refine(({ keys }) => keys.filter(({ state }) => state === 'current').length === 1, {
@@ -40,31 +46,31 @@ export const keySetSchema = z
   })
   .refine(({ keys }) => new Set(keys.map(({ kid }) => kid)).size === keys.length, {
     path: ['keys'],
-    error: 'a kid of its own for each key',
+    error: 'a unique kid for each key',
   });
 export type KeySet = z.infer<typeof keySetSchema>;
 export type KeyOfSet = KeySet['keys'][number];
 
-/** A step of a rotation that is not allowed now. The message says why, and from when on it is. */
+/** A rotation step is not allowed yet. The message gives the reason and the earliest allowed time. */
 export class RotationRefused extends Error {
   override readonly name = 'RotationRefused';
 }
 
-/** Makes a key set with its first key. */
+/** Creates a key set with one current key. */
 export async function createKeySet(now: number): Promise<KeySet> {
   return { keys: [await createKey('current', now)] };
 }
 
-/** Adds a next key, which is published from now on. @throws RotationRefused when there is one already. */
+/** Adds a next key, which is published immediately. @throws RotationRefused if one already exists. */
 export async function prepareNextKey({ keys }: KeySet, now: number): Promise<KeySet> {
   const next = keys.find(({ state }) => state === 'next');
-  if (next !== undefined) throw new RotationRefused(`key ${next.kid} is prepared already`);
+  if (next !== undefined) throw new RotationRefused(`key ${next.kid} is already prepared`);
   return { keys: [...keys, await createKey('next', now)] };
 }
 
 /**
- * Makes the next key the signing key; the one before stays published, and its private part is deleted.
- * @throws RotationRefused when it has not been published for 24 hours yet.
+ * Promotes the next key to signing key. The old key stays published, but its private key is deleted.
+ * @throws RotationRefused if the next key has been published for less than 24 hours.
  */
 export function promoteNextKey({ keys }: KeySet, now: number): KeySet {
   const next = keys.find(({ state }) => state === 'next');

@@ -1,4 +1,4 @@
-/** The process of a keysigner. */
+/** Entry point of the keysigner service. */
 
 import { listeningPort, tlsFiles } from '../platform/http-server.ts';
 import { logListening, runService } from '../platform/lifecycle.ts';
@@ -10,7 +10,7 @@ import { createKeysignerServer } from './server.ts';
 import { readSigningKeys } from './signing-keys.ts';
 import { openKmsSigningKeys } from './signing-keys-kms.ts';
 
-/** Accounts whose rate is remembered; beyond them the one that was idle longest is forgotten. */
+/** The number of accounts that the rate limiter tracks. The least recently used is evicted. */
 const UIDS_MAX = 100_000;
 const CALLERS_MAX = 100;
 
@@ -47,11 +47,12 @@ function openKeys(config: KeysignerConfig, log: Log) {
   const { KEYSIGNER_KMS_KEY_IDS: keyIds, KEYSIGNER_KMS_REGION: region, KEYSIGNER_KEY_SET_SECRET: secret } = config;
   if (config.KEYSIGNER_BACKEND === 'memory' && secret !== undefined) return readSigningKeys(secret);
   const [first, ...others] = keyIds ?? [];
-  if (first === undefined || region === undefined) throw new RangeError('the schema lets no other settings through');
+  if (first === undefined || region === undefined)
+    throw new RangeError('unreachable: the config schema requires a key set or KMS keys');
   return openKmsSigningKeys({ region, keyIds: [first, ...others], log });
 }
 
-/** Allows bursts of a quarter of the limit per minute. */
+/** The burst size is a quarter of the per-minute limit. */
 function rateLimit(perMinute: number, keysMax: number) {
   return createRateLimit({ burst: Math.max(1, Math.ceil(perMinute / 4)), perMinute, keysMax, now: Date.now });
 }

@@ -1,4 +1,7 @@
-/** The HTTP server of the keysigner: it signs what webheads request, one by one or in groups, and publishes its keys. */
+/**
+ * The keysigner's HTTP server. It handles single and batched signing requests from webheads and publishes the public
+ * keys.
+ */
 
 import type { FastifyError, FastifyInstance, FastifyReply } from 'fastify';
 import { logConnectionFailures } from '../platform/connection-log.ts';
@@ -66,7 +69,8 @@ export function createKeysignerServer(options: KeysignerServerOptions): FastifyI
       }),
     );
     const answers = await Promise.all(signing);
-    // Alarms and deployments watch the status codes that the load balancer counts: a failure must not hide in a group.
+    // Propagate any 5xx to the batch's status, because alarms and deployments watch the load balancer's status code
+    // metrics.
     const failed = answers.find(({ statusCode }) => statusCode >= 500);
     return reply.code(failed?.statusCode ?? 200).send({ answers });
   });
@@ -80,7 +84,7 @@ function send(reply: FastifyReply, { statusCode, body, retryAfter }: SignatureAn
   return reply.code(statusCode).send(body);
 }
 
-/** Turns an error into an answer, and logs it. */
+/** Logs an error and converts it to a response. */
 function answerOfError(error: FastifyError, log: Log): SignatureAnswer {
   if (error instanceof SigningUnavailable || error.name === 'AskTimedOut') {
     log.warn({ err: error }, 'signing is unavailable');
@@ -90,6 +94,6 @@ function answerOfError(error: FastifyError, log: Log): SignatureAnswer {
     log.warn({ reason: error.message, statusCode: error.statusCode }, 'refused a call');
     return { statusCode: error.statusCode, body: { error: error.message } };
   }
-  log.error({ err: error }, 'a signature failed');
+  log.error({ err: error }, 'signing failed');
   return { statusCode: 500, body: { error: 'internal error' } };
 }

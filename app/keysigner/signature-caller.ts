@@ -1,30 +1,33 @@
-/** How webheads request signatures: a single request is sent at once; those that arrive while others are in flight are sent as a group. */
+/**
+ * Batches a webhead's signing requests. A lone request is sent immediately, and requests that arrive during another
+ * call are sent together.
+ */
 
 import { currentRequestId } from '../platform/request-id.ts';
 import { NeighbourUnavailable, type ServiceAnswer, type ServiceCaller } from '../platform/service-call/caller.ts';
 import { GROUP_LENGTH_MAX, GROUP_PATH, groupAnswer, type SignaturePath, TIMING_QUERY } from './signature-group.ts';
 
 /**
- * The longest wait of a group for requests in flight; a full group is sent at once. So a keysigner that hangs delays no others, and the
- * more there is to sign, the more groups are in flight at once: the load balancer spreads them over all keysigners.
+ * The longest that a batch waits for in-flight calls. A full batch is sent immediately. A hung keysigner therefore
+ * cannot stall other requests, and higher load produces more concurrent batches for the load balancer to distribute.
  */
 const GATHER_MS_MAX = 10;
-/** How long each request is sent by itself after a keysigner of an older release, which has no groups, has answered. */
+/** How long batching is disabled after a response from an older keysigner that does not support it. */
 const ONE_BY_ONE_MS = 10_000;
 
 interface Group {
   readonly requests: { readonly path: SignaturePath; readonly body: unknown }[];
-  /** Of the clients' requests, in the same order; empty for work that no request caused. */
+  /** The client request ids, in the same order. Empty for background work. */
   readonly requestIds: string[];
-  /** In the order of the requests; undefined when each must be sent by itself. */
+  /** The responses in request order, or undefined if the requests must be sent individually. */
   readonly answers: Promise<readonly ServiceAnswer[] | undefined>;
   send(): void;
 }
 
 /**
- * @returns a function that requests one signature, and resolves to its own answer. It throws NeighbourUnavailable as the caller does, and
- * within the caller's time limit; twice that, when an older keysigner takes all its time to answer that it has no groups.
- * A request with `isTimed` is sent at once and alone, and asks for the time spent in the keysigner.
+ * @returns a function that requests one signature and resolves to its response. It throws NeighbourUnavailable within
+ * the caller's timeout, or within twice that if an older keysigner is slow to reject a batch.
+ * A request with `isTimed` bypasses batching and reports the time spent in the keysigner.
  */
 export function createSignatureCaller({
   path,
@@ -36,7 +39,10 @@ export function createSignatureCaller({
   path: SignaturePath;
   caller: ServiceCaller;
   now: () => number;
-  /** Requests that wait for their signatures, sent or not; one more is refused at once. A longer queue would only be answered too late. */
+  /**
+   * The maximum number of pending requests, sent or not. Further requests fail immediately, because they would time out
+   * anyway.
+   */
   requestsMax: number;
 }): (body: unknown, options?: { readonly isTimed: boolean }) => Promise<ServiceAnswer> {
   let requests = 0;
@@ -58,14 +64,16 @@ export function createSignatureCaller({
     if (group.length === 1) return undefined;
     const options = { returnsFailures: true, requestId: requestIds.join() };
     const { statusCode, body } = await call(GROUP_PATH, { requests: group }, options);
-    // An older keysigner has no such route, or refuses the body as too long before it looks for the route.
+    // An older keysigner has no batch route, and may reject the body as too large before routing.
     if (statusCode === 404 || statusCode === 413) {
       oneByOneUntil = now() + ONE_BY_ONE_MS;
       return undefined;
     }
     const parsed = groupAnswer.safeParse(body);
     if (parsed.data?.answers.length !== group.length)
-      throw new NeighbourUnavailable(`${GROUP_PATH} answered ${statusCode}, and not each of ${group.length} requests`);
+      throw new NeighbourUnavailable(
+        `${GROUP_PATH} returned status ${statusCode} without a response for each of ${group.length} requests`,
+      );
     return parsed.data.answers;
   };
 
@@ -77,14 +85,15 @@ export function createSignatureCaller({
       resolve(callTogether(group));
     };
     const group: Group = { requests: [], requestIds: [], answers, send };
-    // Nothing is in flight: the group is only what arrives in this turn of the event loop.
+    // With no calls in flight, batch only the requests from this event loop iteration.
     if (callsUnderWay === 0) setImmediate(send);
     else setTimeout(send, GATHER_MS_MAX);
     return group;
   };
 
   return async (body, options) => {
-    if (requests >= requestsMax) throw new NeighbourUnavailable(`more than ${requestsMax} wait for ${path}`);
+    if (requests >= requestsMax)
+      throw new NeighbourUnavailable(`more than ${requestsMax} requests are pending for ${path}`);
     requests += 1;
     try {
       if (options?.isTimed === true) return await call(path + TIMING_QUERY, body);

@@ -1,22 +1,25 @@
-/** Groups of requests for signatures: what webheads send to the route of groups, and its answers. */
+/** Request and response schemas of the keysigner's batch signing route. */
 
 import * as z from 'zod';
 
 /** Each of these is also a route for a single request. */
 export type SignaturePath = '/v1/certificates' | '/v1/access-tokens';
 
-/** The query of a single request whose response shall have `insideMs`, the time spent in the keysigner. Older keysigners ignore it. */
+/**
+ * Adds `insideMs`, the time spent in the keysigner, to the response of a single request. Older keysigners ignore it.
+ */
 export const TIMING_QUERY = '?timing=hop';
 
 export const GROUP_PATH = '/v1/signatures';
 
 /**
- * Requests in a group. Eight leave each an eighth of the cost of an HTTP request; a keysigner with one core takes some 10 ms to sign
- * them, and none is answered before all are. A keysigner refuses longer groups, so one release must take more before the next sends more.
+ * Eight requests share the cost of one HTTP call. A single-core keysigner signs them in about 10 ms and responds only
+ * when all are done.
+ * Keysigners reject larger batches, so raise the server's limit one release before clients send more.
  */
 export const GROUP_LENGTH_MAX = 8;
 
-/** The body of a group. Each request is validated by itself: an invalid one fails no other. */
+/** The batch request body. Each entry is validated separately, so an invalid one does not fail the others. */
 export const signatureGroup = z.strictObject({
   requests: z
     .array(z.strictObject({ path: z.string(), body: z.unknown() }))
@@ -24,7 +27,7 @@ export const signatureGroup = z.strictObject({
     .max(GROUP_LENGTH_MAX),
 });
 
-/** The answers in the order of the requests, each with the status and body of a single request. If one is a 5xx, so is the status of the group. */
+/** The batch response: a status and body per request, in order. If any status is 5xx, the batch's status is too. */
 export const groupAnswer = z.object({
   answers: z.array(z.object({ statusCode: z.int(), body: z.unknown() })),
 });

@@ -1,4 +1,4 @@
-/** What the keysigner signs, and what it refuses. */
+/** Validates, rate-limits and signs certificate and access token requests. */
 
 import { hash, randomBytes } from 'node:crypto';
 import * as z from 'zod';
@@ -13,12 +13,12 @@ import type { SigningKeys } from './signing-keys.ts';
 
 export const RETRY_AFTER_SECONDS = 5;
 const TOKEN_ID_BYTES = 16;
-/** Clocks differ by less. A later time in a certificate would lock the account's owner out until then. */
+/** More than any clock skew. A certificate with a future timestamp would lock the user out until that time. */
 const AHEAD_MS_MAX = 86_400_000;
 
 const hexId = (characters: number) => z.string().regex(new RegExp(`^[0-9a-f]{${characters}}$`));
 
-/** A request for a certificate. The domain is the keysigner's own setting, and not part of the request. */
+/** The domain comes from the keysigner's configuration, never from the request. */
 const certificateRequest = z.strictObject({
   uid: hexId(32),
   email: z.string().min(3).max(255),
@@ -34,7 +34,7 @@ const certificateRequest = z.strictObject({
 });
 export type CertificateRequest = z.infer<typeof certificateRequest>;
 
-/** A request for an access token. The issuer is the keysigner's own setting, too. */
+/** The issuer also comes from the keysigner's configuration. */
 const accessTokenRequest = z.strictObject({
   uid: hexId(32),
   clientId: hexId(16),
@@ -50,9 +50,9 @@ export type AccessTokenRequest = z.infer<typeof accessTokenRequest>;
 
 export interface SignerOptions {
   readonly log: Log;
-  /** Keys of the identity provider, for certificates. */
+  /** Keys that sign certificates. */
   readonly keys: SigningKeys;
-  /** Keys for access tokens. Nothing that they sign can be mistaken for a certificate. */
+  /** Keys that sign access tokens. They are separate so that a token can never pass as a certificate. */
   readonly tokenKeys: SigningKeys;
   readonly domain: string;
   /** The accounts service's public URL: the issuer of access tokens. */
@@ -64,18 +64,18 @@ export interface SignerOptions {
   readonly now: () => number;
 }
 
-/** The answer to one request for a signature, whether it came alone or in a group. */
+/** The response to one signing request, whether single or batched. */
 export interface SignatureAnswer {
   readonly statusCode: number;
   readonly body: Readonly<Record<string, unknown>>;
-  /** Seconds after which the caller may ask again. */
+  /** Seconds until the caller may retry. */
   readonly retryAfter?: number;
 }
 
-/** @param body the request as it came. @throws SigningUnavailable */
+/** @param body the unvalidated request body. @throws SigningUnavailable */
 export type AnswerSignature = (caller: string, body: unknown) => Promise<SignatureAnswer>;
 
-/** All kinds of signature, by the path of their requests. Certificates and access tokens share the limits. */
+/** Creates the signing handlers, keyed by request path. Certificates and access tokens share the same limits. */
 export function createSigners(options: SignerOptions): ReadonlyMap<string, AnswerSignature> {
   const sign = createLimitedSigner(options);
   const signers: Readonly<Record<SignaturePath, AnswerSignature>> = {
@@ -130,7 +130,7 @@ export function refusal(error: string, faults: readonly string[]): SignatureAnsw
   return { statusCode: 400, body: { error, faults } };
 }
 
-/** Reports times of an account that are too far in the future. */
+/** Returns an error for each account timestamp that is too far in the future. */
 function timesAhead(asked: { readonly generation: number; readonly keysChangedAt: number }, now: number) {
   const times = ['generation', 'keysChangedAt'] as const;
   return times
@@ -160,9 +160,9 @@ function answerUnsigned(unsigned: Unsigned): SignatureAnswer {
 interface Signature {
   readonly caller: string;
   readonly uid: string;
-  /** The signature's payload, by the id of the signing key. */
+  /** Builds the signing input for a key id. */
   readonly inputOf: (kid: string) => string;
-  /** Further members of the log line, beside the caller and the account. */
+  /** Additional fields for the audit log entry. */
   readonly record: LogFields;
 }
 
@@ -172,12 +172,12 @@ type LimitedSigner = (
   signature: Signature,
 ) => Promise<{ readonly outcome: 'signed'; readonly text: string } | Unsigned>;
 
-/** Signs within the limits. */
+/** Creates a signer that enforces the concurrency and rate limits. */
 function createLimitedSigner({ log, perUid, perCaller, signaturesMax }: SignerOptions): LimitedSigner {
   let signatures = 0;
   return async (keys, { caller, uid, inputOf, record }) => {
     if (signatures >= signaturesMax) return { outcome: 'busy' };
-    // The account first: one that asks too often must not use up the limit that its webheads share with all other accounts.
+    // Check the per-account limit first, so that one busy account cannot exhaust the shared per-caller limit.
     const retryAfter = perUid.take(uid) || perCaller.take(caller);
     if (retryAfter > 0) {
       log.warn({ audit: 'signature-refused', caller, uid, retryAfter }, 'too many signatures');

@@ -1,4 +1,4 @@
-/** The identity provider's key in AWS KMS: it never leaves KMS, and CloudTrail has every use as well. */
+/** The AWS KMS signing backend. The private key never leaves KMS, and CloudTrail records every use. */
 
 import { createHash, createPublicKey } from 'node:crypto';
 import { type PublishedKey, publishedKey } from '../browserid/support-document.ts';
@@ -8,7 +8,7 @@ import { type SigningKeys, SigningUnavailable } from './signing-keys.ts';
 const RETRY_MS = 2000;
 const KMS_MS_MAX = 2000;
 const ATTEMPTS_MAX = 2;
-/** A key's id is the beginning of its hash, in hex. */
+/** A key id is a hex prefix of the public key's SHA-256. */
 const KID_CHARACTERS = 16;
 
 interface KmsKey {
@@ -18,12 +18,12 @@ interface KmsKey {
 
 interface KmsSigningKeysOptions {
   readonly region: string;
-  /** Key ids or ARNs: the signing key first, then the others that are published. */
+  /** Key ids or ARNs. The first one signs, and all are published. */
   readonly keyIds: readonly [string, ...string[]];
   readonly log: Log;
 }
 
-/** Signs with KMS. Until KMS has returned the public keys, it refuses to sign. */
+/** Creates the backend. Signing fails until the public keys have been fetched from KMS. */
 export async function openKmsSigningKeys({
   region,
   keyIds,
@@ -41,7 +41,7 @@ export async function openKmsSigningKeys({
     const { PublicKey, KeyId: arn } = await client.send(new GetPublicKeyCommand({ KeyId: keyId }), {
       abortSignal: AbortSignal.timeout(KMS_MS_MAX),
     });
-    if (PublicKey === undefined || arn === undefined) throw new SigningUnavailable('KMS answered without a public key');
+    if (PublicKey === undefined || arn === undefined) throw new SigningUnavailable('KMS returned no public key');
     const kid = createHash('sha256').update(PublicKey).digest('hex').slice(0, KID_CHARACTERS);
     const key = createPublicKey({ key: Buffer.from(PublicKey), format: 'der', type: 'spki' });
     return { arn, published: publishedKey(kid, key) };
@@ -49,7 +49,7 @@ export async function openKmsSigningKeys({
   const learnAll = async () => {
     try {
       const [signing, ...others] = await Promise.all([learn(signingKeyId), ...otherKeyIds.map(learn)]);
-      // An alias may move to another key at any time, but the published key must be the one that signs.
+      // Sign by ARN. An alias can be repointed at any time, and the signing key must match the published key.
       known = {
         signingArn: signing.arn,
         published: [signing.published, ...others.map(({ published }) => published)],
@@ -80,10 +80,10 @@ export async function openKmsSigningKeys({
         const { Signature } = await client.send(new SignCommand(request), {
           abortSignal: AbortSignal.timeout(KMS_MS_MAX),
         });
-        if (Signature === undefined) throw new SigningUnavailable('KMS answered without a signature');
+        if (Signature === undefined) throw new SigningUnavailable('KMS returned no signature');
         return Buffer.from(Signature).toString('base64url');
       } catch (cause) {
-        throw new SigningUnavailable('KMS did not sign', { cause });
+        throw new SigningUnavailable('KMS signing failed', { cause });
       }
     },
     close: () => {

@@ -1,4 +1,4 @@
-/** The port for private keys that sign, and its back end in memory. */
+/** The signing key interface and its in-memory backend. */
 
 import { createPrivateKey, createPublicKey, type KeyObject, sign } from 'node:crypto';
 import { availableParallelism } from 'node:os';
@@ -7,7 +7,7 @@ import { type PublishedKey, publishedKey } from '../browserid/support-document.t
 import { readJsonSecret } from '../platform/secrets.ts';
 import { type KeyOfSet, type KeySet, keySetSchema, MODULUS_BITS } from './key-set.ts';
 
-/** The back end cannot sign now. */
+/** The backend is temporarily unable to sign. */
 export class SigningUnavailable extends Error {
   override readonly name = 'SigningUnavailable';
 }
@@ -21,24 +21,23 @@ export interface SigningKeys {
   published(): readonly [PublishedKey, ...PublishedKey[]];
 }
 
-/** Keys in memory. @throws SecretUnavailable */
+/** Loads a key set from a secret into memory. @throws SecretUnavailable */
 export async function readSigningKeys(reference: string): Promise<SigningKeys> {
   return signingKeysInMemory(await readJsonSecret(reference, keySetSchema));
 }
 
-/** On libuv's threads one process signs on every core. On a single core, that costs a tenth and gains nothing. */
+/** The libuv thread pool lets one process sign on all cores. On a single core it only adds 10% overhead. */
 const SIGNS_ON_THREADS = availableParallelism() > 1;
 const signAsync = promisify<string, Uint8Array, KeyObject, Buffer>(sign);
 
 /**
- * Keys of a validated set.
- * @throws RangeError when a key is not RSA, is too short, or its private part belongs to another key: nobody could
- * verify its signatures.
+ * Creates the in-memory backend from a validated key set.
+ * @throws RangeError if a key is not RSA, is too short, or has mismatched public and private keys.
  */
 export function signingKeysInMemory({ keys }: KeySet): SigningKeys {
   const current = keys.find(({ state }) => state === 'current');
   if (current?.privateKeyPem === undefined)
-    throw new RangeError('a key set must have a current key with its private part');
+    throw new RangeError('a key set must have a current key with a private key');
   const privateKey = createPrivateKey(current.privateKeyPem);
   const published = (key: KeyOfSet) => publishedKey(key.kid, readPublicKey(key));
   const others = keys.filter((key) => key !== current).map(published);
@@ -56,8 +55,8 @@ function readPublicKey({ kid, publicKeyPem, privateKeyPem }: KeyOfSet): KeyObjec
   const key = createPublicKey(publicKeyPem);
   const bits = key.asymmetricKeyDetails?.modulusLength ?? 0;
   if (bits < MODULUS_BITS)
-    throw new RangeError(`key ${kid} has ${bits} bits, allowed: RSA of ${MODULUS_BITS} and more`);
+    throw new RangeError(`key ${kid} has ${bits} bits, expected RSA with at least ${MODULUS_BITS}`);
   if (privateKeyPem !== undefined && !createPublicKey(privateKeyPem).equals(key))
-    throw new RangeError(`the two parts of key ${kid} are not of one key`);
+    throw new RangeError(`the public and private keys of ${kid} do not match`);
   return key;
 }

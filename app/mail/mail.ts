@@ -1,8 +1,8 @@
-/** The six mails that the service sends, as data; `render.ts` makes their texts. */
+/** Types for the six emails that the service sends. `render.ts` turns them into messages. */
 
 import type { Hex } from '../accounts/hex.ts';
 
-/** Parameters that a mail's link passes on to its page, and the language that the client requested. */
+/** The client's preferred language, and query parameters for the email's link. */
 export interface MailContext {
   readonly acceptLanguage?: string | undefined;
   readonly service?: string | undefined;

@@ -1,21 +1,26 @@
-/** Sends mails: renders them, and passes them to a transport, with limits on time and number. */
+/** Renders emails and sends them through a transport, with a timeout and a concurrency limit. */
 
 import { createWorkQueue, QueueFull } from '../platform/work-queue.ts';
 import type { Mail } from './mail.ts';
 import { type MailSettings, type RenderedMail, renderMail } from './render.ts';
 
-/** Only the queue waits for a mail. Less than the queue's first pause, after which it would send the same mail once more. */
+/**
+ * Can be long, because no API request waits for it. Must be shorter than the queue's first retry delay to avoid
+ * duplicates.
+ */
 const SEND_MS_MAX = 200_000;
-/** Mails that are sent at once, and further ones that may wait. */
+/** Limits on concurrent and queued sends. */
 const SENDS_MAX = 10;
 const SENDS_WAITING_MAX = 1000;
-/** Characters that would turn one address into several: sign-up refuses them, and so does this. */
+/** Characters that could split one address into several. Sign-up also rejects them. */
 const NOT_ONE_ADDRESS = /[\s,;:<>()"[\]\\]|\p{C}/u;
 
-/** A mail could not be sent. The message contains no address. */
+/** An email could not be sent. The message never contains an address. */
 export class MailFailed extends Error {
   override readonly name = 'MailFailed';
-  /** Whose fault it is: of the mail's own address, which is invalid; of this mail; or of the mail server, and so of every mail. */
+  /**
+   * The scope of the failure: an invalid recipient, this message only, or the mail server and therefore all messages.
+   */
   readonly fault: 'address' | 'mail' | 'server';
   constructor(message: string, { fault }: Pick<MailFailed, 'fault'>) {
     super(message);
@@ -24,20 +29,23 @@ export class MailFailed extends Error {
 }
 
 export interface MailTransport {
-  /** Rejects with a MailFailed that has the reason, or with any other error. */
+  /** Rejects with MailFailed if the cause is known, or with any other error. */
   send(mail: RenderedMail, signal: AbortSignal): Promise<void>;
   close(): void;
 }
 
-/** A mail as nodemailer takes it. The address is passed as an object, since nodemailer would look for several in a text. */
+/**
+ * Converts an email to nodemailer's format. The recipient is an object, because nodemailer parses a string as an
+ * address list.
+ */
 export function messageOf({ to, headers, ...mail }: RenderedMail) {
   return { ...mail, to: { name: '', address: to }, headers: { ...headers } };
 }
 
 export interface Mailer {
   /**
-   * Resolves when the transport has taken the mail.
-   * @param id the same for each try of one mail, so that a mailbox can recognize it
+   * Resolves when the transport has accepted the email.
+   * @param id stays the same across retries, so that the mailbox can detect duplicates
    * @throws MailFailed
    */
   send(mail: Mail, id: string): Promise<void>;
@@ -50,13 +58,13 @@ export function openMailer({ transport, ...settings }: MailSettings & { transpor
     send: async (mail, id) => {
       const rendered = renderMail(mail, { ...settings, id });
       if (NOT_ONE_ADDRESS.test(rendered.to))
-        throw new MailFailed('the address of a mail is not one address', { fault: 'address' });
+        throw new MailFailed('the recipient is not a single address', { fault: 'address' });
       const signal = AbortSignal.timeout(SEND_MS_MAX);
       try {
         await queue.run(() => transport.send(rendered, signal), signal);
       } catch (error) {
         if (error instanceof MailFailed) throw error;
-        const reason = error instanceof QueueFull ? `no turn for it: ${error.message}` : kindOf(error);
+        const reason = error instanceof QueueFull ? `too many concurrent sends: ${error.message}` : kindOf(error);
         throw new MailFailed(`the mail transport failed: ${reason}`, { fault: 'server' });
       }
     },
@@ -64,7 +72,7 @@ export function openMailer({ transport, ...settings }: MailSettings & { transpor
   };
 }
 
-/** The transport's own error may quote the address, so only its kind is passed on. */
+/** Returns only the error's name and code, because its message may contain the address. */
 function kindOf(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown';
   const { code } = error as { readonly code?: unknown };

@@ -1,17 +1,17 @@
-/** Renders a mail: subject, link, headers, a text part and an HTML part. */
+/** Renders an email's subject, link, headers, text part and HTML part. */
 
 import type { Mail, MailContext } from './mail.ts';
 import { type MailLanguage, type MailText, mailLanguage, mailText } from './texts.ts';
 
-/** A header line may have 998 characters with its name, and a link cannot be folded. @see RFC 5322, 2.1.1 */
+/** A header line is limited to 998 characters including its name, and a link cannot be folded. @see RFC 5322, 2.1.1 */
 const HEADER_LINK_CHARACTERS_MAX = 990;
 /** The transfer encoding wraps the lines of the body, but proxies and webheads reject much longer URLs. */
 const BODY_LINK_CHARACTERS_MAX = 4000;
 
 export interface MailSettings {
-  /** URL of the pages that mails link to, without a slash at its end. */
+  /** The base URL of the pages that emails link to, without a trailing slash. */
   readonly contentUrl: string;
-  /** The page on setting up sync, for owners with a verified address. */
+  /** The Sync setup page for users who have verified their address. */
   readonly syncUrl: string;
   readonly sender: string;
 }
@@ -26,7 +26,7 @@ export interface RenderedMail {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** @param settings `id`: 32 hex characters, unique for each mail */
+/** @param settings `id` is 32 hex characters, unique per email */
 export function renderMail(mail: Mail, { id, ...settings }: MailSettings & { readonly id: string }): RenderedMail {
   const language = mailLanguage(mail.context.acceptLanguage);
   const text = mailText(mail.kind, language);
@@ -35,7 +35,7 @@ export function renderMail(mail: Mail, { id, ...settings }: MailSettings & { rea
   const headerLink = links.find(({ length }) => length <= HEADER_LINK_CHARACTERS_MAX);
   return {
     from: settings.sender,
-    // Accounts are claimed by the composed form of an address: a mailbox that differs in that form must not get the code.
+    // Accounts are keyed by the NFC form of the address, so the code must go to that mailbox and no other.
     to: mail.to.normalize('NFC'),
     messageId: `<${id}@${settings.sender.split('@').at(-1)}>`,
     subject: text.subject,
@@ -67,7 +67,10 @@ function codeHeaders(mail: Mail): Record<string, string> {
   }
 }
 
-/** The full link, then without `resume`, then also without `redirectTo`. Each of them works: the pages need neither parameter. */
+/**
+ * Returns progressively shorter links: complete, without `resume`, and without `redirectTo`. Both parameters are
+ * optional for the pages.
+ */
 function linksOf(mail: Mail, settings: MailSettings): readonly [string, string, string] {
   const linkWith = (context: MailContext) => mailLink({ ...mail, context }, settings);
   const { service, redirectTo } = mail.context;

@@ -1,6 +1,6 @@
-/** Name and password for an SMTP server. */
+/** SMTP credentials. */
 
 import * as z from 'zod';
 
-/** The form of the login in its file or secret. */
+/** The JSON schema of the credentials file or secret. */
 export const smtpLogin = z.strictObject({ username: z.string().min(1), password: z.string().min(1) });

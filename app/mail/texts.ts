@@ -1,4 +1,4 @@
-/** The texts of the mails, in every supported language. */
+/** Email text in every supported language. */
 
 import Negotiator from 'negotiator';
 import type { Mail } from './mail.ts';
@@ -9,7 +9,7 @@ export interface MailText {
   readonly body: string;
   /** The text of the link. */
   readonly action: string;
-  /** What to do if the reader did not request this mail. */
+  /** Advice for a recipient who did not request the email. */
   readonly footnote: string;
 }
 
@@ -20,44 +20,45 @@ const ENGLISH: Record<MailKind, MailText> = {
   'verify-email': {
     subject: 'Verify your Firefox Account',
     heading: 'Ready to sync?',
-    body: 'Activate your account by proving that this address is yours. Your devices can sync as soon as you have.',
+    body: 'Confirm that this is your email address to activate your account. Your devices can then start syncing.',
     action: 'Activate now',
-    footnote: 'You did not sign up? Then you need not do anything: without this step the account stays inactive.',
+    footnote: 'If you did not sign up, you can ignore this email. The account will stay inactive.',
   },
   'email-verified': {
     subject: 'Firefox Account Verified',
     heading: 'Your account is active',
-    body: 'Your address is verified. Connect your other devices to have your things on all of them.',
+    body: 'Your address is verified. Connect your other devices to sync your data across all of them.',
     action: 'Connect a device',
-    footnote: 'This message is for your information; there is nothing that you must do.',
+    footnote: 'This message is for your information. No action is needed.',
   },
   'reset-password': {
     subject: 'Reset your Firefox Account password',
     heading: 'Forgot your password?',
-    body: 'Somebody, hopefully you, asked to reset the password of your account. The link works for an hour.',
+    body: 'We received a request to reset your password. The link works for an hour.',
     action: 'Reset password',
-    footnote: 'You did not ask for this? Then delete this message; your password stays as it is.',
+    footnote: 'If you did not request this, delete this email. Your password will not change.',
   },
   'password-reset': {
     subject: 'Your Firefox Account password has been reset',
     heading: 'Your reset code was used',
     body: 'The code that we mailed you to reset your password has been used. Devices will ask you to sign in again.',
     action: 'Reset it again',
-    footnote: 'It was not you? Then somebody can read your mail: reset the password again, and secure your mailbox.',
+    footnote:
+      'If this was not you, someone else can read your email. Reset your password again and secure your mailbox.',
   },
   'password-changed': {
     subject: 'Your Firefox Account password has been changed',
     heading: 'Your password was changed',
     body: 'The password of your account has been changed. Devices will ask you to sign in again.',
     action: 'Reset password',
-    footnote: 'It was not you? Then reset your password at once.',
+    footnote: 'If this was not you, reset your password immediately.',
   },
   'unlock-account': {
     subject: 'Re-verify your Firefox Account',
     heading: 'Your account is locked',
-    body: 'There were too many wrong passwords, so we locked your account. Prove that this address is yours to open it again.',
+    body: 'We locked your account after too many incorrect passwords. Confirm your email address to unlock it.',
     action: 'Unlock account',
-    footnote: 'If somebody else was guessing, a new, long password keeps them out.',
+    footnote: 'If someone else was guessing your password, choose a new, longer one.',
   },
 };
 
@@ -108,7 +109,7 @@ const BRAZILIAN_PORTUGUESE: Record<MailKind, MailText> = {
 
 const TEXTS: Record<MailLanguage, Record<MailKind, MailText>> = { en: ENGLISH, 'pt-BR': BRAZILIAN_PORTUGUESE };
 
-/** The supported language that fits a client's Accept-Language best; English when none does. */
+/** Returns the best supported match for an Accept-Language header, falling back to English. */
 export function mailLanguage(acceptLanguage: string | undefined): MailLanguage {
   if (acceptLanguage === undefined) return 'en';
   const [best] = new Negotiator({ headers: { 'accept-language': acceptLanguage } }).languages(['en', 'pt-BR', 'pt']);

@@ -1,13 +1,13 @@
-/** Sending by Amazon SES. */
+/** The Amazon SES mail transport. */
 
 import { createTransport } from 'nodemailer';
 import { MailFailed, type MailTransport, messageOf } from './mailer.ts';
 
 const ATTEMPTS_MAX = 2;
-/** For one attempt: the SDK would wait until a dead connection ends, and the next attempt uses another. */
+/** Per-attempt timeouts. Without them the SDK would hang on a dead connection instead of retrying on a new one. */
 const CONNECT_MS_MAX = 10_000;
 const ATTEMPT_MS_MAX = 60_000;
-/** SES errors that concern a single mail. All other errors concern every mail. */
+/** SES errors that affect a single message. All others are treated as server failures. */
 const OF_THIS_MAIL = ['BadRequestException', 'MessageRejected'];
 
 interface SesOptions {
@@ -18,13 +18,13 @@ interface SesOptions {
   readonly attemptMsMax?: number;
 }
 
-/** Credentials are those of the machine's role. */
+/** Creates the transport, using the credentials of the instance role. */
 export async function openSesTransport({
   region,
   configurationSet,
   attemptMsMax = ATTEMPT_MS_MAX,
 }: SesOptions): Promise<MailTransport> {
-  // Loaded only where it is used: the SDK costs more memory than the rest of a small service.
+  // Imported lazily, because the SDK uses more memory than the rest of a small service.
   const { default: ses } = await import('@aws-sdk/client-sesv2');
   const { SESv2Client, SendEmailCommand } = ses;
   const sesClient = new SESv2Client({
@@ -36,7 +36,7 @@ export async function openSesTransport({
       throwOnRequestTimeout: true,
     },
   });
-  /** The library never gives up a request that has begun, so the time limit is here. */
+  /** nodemailer never aborts a request that has started, so pass the signal to the SDK directly. */
   const transportUntil = (signal: AbortSignal) => {
     const send = (command: unknown) =>
       sesClient.send(command as InstanceType<typeof SendEmailCommand>, { abortSignal: signal });
@@ -48,7 +48,7 @@ export async function openSesTransport({
       try {
         await transportUntil(signal).sendMail({ ...messageOf(mail), ...sesOptions, signal });
       } catch (error) {
-        // Its message may quote the recipient.
+        // Use only the error's name, because its message may contain the recipient.
         const { name } = error as Error;
         const fault = OF_THIS_MAIL.includes(name) ? 'mail' : 'server';
         throw new MailFailed(`the mail transport failed: ${name}`, { fault });

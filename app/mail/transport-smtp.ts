@@ -1,4 +1,4 @@
-/** Sending by SMTP. */
+/** The SMTP mail transport. */
 
 import { isIPv4 } from 'node:net';
 import { createTransport } from 'nodemailer';
@@ -7,18 +7,18 @@ import { isLoopback, withoutBrackets } from '../platform/addresses.ts';
 import { MailFailed, type MailTransport, messageOf } from './mailer.ts';
 import type { smtpLogin } from './smtp-login.ts';
 
-/** Some servers delay their greeting to strangers, and scan a mail before they accept it. */
+/** Generous, because some servers delay their greeting to unknown clients and scan a message before accepting it. */
 const STEP_MS_MAX = 60_000;
 const CONNECTIONS_MAX = 5;
-/** The port for TLS from the start. */
+/** The standard port for implicit TLS. */
 const TLS_PORT = 465;
 
 interface SmtpOptions {
   readonly host: string;
   readonly port: number;
-  /** Requires STARTTLS or, on port 465, TLS from the start; otherwise TLS is used where the server offers it. */
+  /** Requires STARTTLS, or implicit TLS on port 465. If false, TLS is opportunistic. */
   readonly tls: boolean;
-  /** TLS from the start on another port, too. @default false */
+  /** Uses implicit TLS on any port. @default false */
   readonly tlsFirst?: boolean;
   readonly login?: z.infer<typeof smtpLogin> | undefined;
   /** The service's public URL, whose host is sent in EHLO: relays may reject the local host name. @default the local host name */
@@ -41,7 +41,7 @@ export function openSmtpTransport(options: SmtpOptions): MailTransport {
     ...(publicUrl === undefined ? {} : { name: ehloNameOf(publicUrl) }),
     secure: tlsFirst || (tls && port === TLS_PORT),
     requireTLS: tls,
-    // A mail server on this machine has a self-signed certificate, and nobody can listen on the way to it.
+    // A local mail server usually has a self-signed certificate, and loopback traffic cannot be intercepted.
     ...(!tls && isLoopback(host) ? { tls: { rejectUnauthorized: false } } : {}),
     ...(login === undefined ? {} : { auth: { user: login.username, pass: login.password } }),
     maxConnections: CONNECTIONS_MAX,
@@ -64,19 +64,22 @@ export function openSmtpTransport(options: SmtpOptions): MailTransport {
 }
 
 interface SmtpError extends Error {
-  /** The library's code for the error, and the code of the system or of TLS behind it. */
+  /** nodemailer's error code, and the underlying system or TLS code. */
   readonly code?: string;
   readonly originalCode?: string;
-  /** The server's status, and the command that it answered. */
+  /** The server's response and the SMTP command that caused it. */
   readonly response?: string;
   readonly responseCode?: number;
   readonly command?: string;
 }
 
-/** Permanent, and caused by the address itself. @see RFC 3463, 3.2 */
+/** Permanent failures caused by the recipient address. @see RFC 3463, 3.2 */
 const NO_SUCH_ADDRESS = /^5\d\d[ -]5\.1\.[1236]\b/;
 
-/** Describes an error without its text or the server's answer, since both may quote the recipient. */
+/**
+ * Converts an SMTP error to MailFailed. Omits the error message and server response, because both may contain the
+ * recipient.
+ */
 function failureOf({ code, originalCode, response = '', responseCode, command = '' }: SmtpError, server: string) {
   const certificate = certificateFault(originalCode ?? code, server);
   const kind = [originalCode ?? code, command.split(' ')[0], responseCode].filter(Boolean).join(' ');
@@ -85,18 +88,18 @@ function failureOf({ code, originalCode, response = '', responseCode, command = 
   return new MailFailed(message, { fault: !isOfMail ? 'server' : NO_SUCH_ADDRESS.test(response) ? 'address' : 'mail' });
 }
 
-const UNTRUSTED = 'is of no authority that is trusted here: name the file of that authority in NODE_EXTRA_CA_CERTS';
-const OTHER_NAME = 'is for other names: connect by one of those';
+const UNTRUSTED = 'is not signed by a trusted CA: set NODE_EXTRA_CA_CERTS to the CA certificate file';
+const OTHER_NAME = 'does not match the host name: connect with a name that it lists';
 
-/** What is wrong with a server's certificate, by the codes of Node and OpenSSL. */
+/** Explanations of certificate errors, keyed by Node or OpenSSL error code. */
 const CERTIFICATE_FAULTS: Readonly<Record<string, string>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
   SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
   UNABLE_TO_GET_ISSUER_CERT: UNTRUSTED,
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
-  CERT_HAS_EXPIRED: 'has run out: renew it',
-  CERT_NOT_YET_VALID: 'is not good yet: set the clocks right',
+  CERT_HAS_EXPIRED: 'has expired: renew it',
+  CERT_NOT_YET_VALID: 'is not valid yet: check the system clocks',
   ERR_TLS_CERT_ALTNAME_INVALID: OTHER_NAME,
 };
 

@@ -1,6 +1,6 @@
-/** The payload of access tokens, which other services check with the published keys alone. Pure. */
+/** Builds JWT access tokens, which other services can verify using only the published keys. Pure functions. */
 
-/** Seconds. */
+/** The maximum token lifetime. */
 export const ACCESS_TOKEN_SECONDS_MAX = 21_600;
 
 interface AccessTokenClaims {
@@ -9,20 +9,21 @@ interface AccessTokenClaims {
   readonly uid: string;
   readonly clientId: string;
   readonly scope: string;
-  /** Stored id of the session or refresh token behind the access token: once that has ended, this service refuses the access token. */
+  /**
+   * The stored id of the issuing session or refresh token. Once that is revoked, this service rejects the access token.
+   */
   readonly sessionStoredId: string;
-  /** ms: the account's generation when the token was signed. */
+  /** The account's generation at signing time, in ms. */
   readonly generation: number;
   /** ms */
   readonly keysChangedAt: number;
-  /** Seconds. */
   readonly lifeSeconds: number;
 }
 
 /**
- * The signed part of an access token: header and payload.
- * @param options.id 16 random bytes in hex: no two tokens are the same. `now` in ms.
- * @see RFC 9068; the members that begin with `fxa-` are the token server's.
+ * Returns the JWS signing input: the encoded header and payload.
+ * @param options.id the unique token id, 16 random bytes in hex. `now` is in ms.
+ * @see RFC 9068. The `fxa-` claims are for the token server.
  */
 export function accessTokenSigningInput(
   claims: AccessTokenClaims,

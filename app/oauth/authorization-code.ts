@@ -3,13 +3,13 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import * as z from 'zod';
 
-/** Keys for the client, encrypted by the page on which the owner signed in, so that no service can read them. */
+/** The size limit of the client's scoped keys. The sign-in page encrypts them, so no server can read them. */
 export const KEYS_JWE_CHARACTERS_MAX = 1024;
 
 export const codeGrant = z.strictObject({
   clientId: z.string().length(16),
   scope: z.string().min(1).max(1024),
-  /** Base64url of a SHA-256. */
+  /** The PKCE challenge: a SHA-256 in base64url. */
   codeChallenge: z.string().length(43),
   keysJwe: z.string().max(KEYS_JWE_CHARACTERS_MAX).optional(),
   /** The client wants a refresh token. */
@@ -18,28 +18,28 @@ export const codeGrant = z.strictObject({
 type CodeGrant = z.infer<typeof codeGrant>;
 
 const storedGrant = codeGrant.extend({
-  /** Stored id of the session in which the code was made: the code ends with it. */
+  /** The stored id of the issuing session. Revoking the session invalidates the code. */
   sessionStoredId: z.string().length(64),
-  /** Seconds: when that session began. */
+  /** When that session was created, in seconds. */
   authAt: z.int().nonnegative(),
 });
 export type StoredGrant = z.infer<typeof storedGrant>;
 
 /**
- * The refresh token that a code is redeemed for. The webhead chooses the seed, so it can sign the access token for this refresh token before the
- * code is spent. It cannot choose the token itself, and so cannot overwrite a stored one.
+ * Derives the refresh token for a code. The webhead picks the seed so that it can sign the access token before the code
+ * is consumed. Hashing prevents it from choosing the token itself and overwriting an existing one.
  * @returns 64 hex characters
  */
 export function refreshTokenOf({ code, seed }: { readonly code: string; readonly seed: string }): string {
   return createHash('sha256').update(`refresh-token:${code}:${seed}`).digest('hex');
 }
 
-/** @throws when the text is not a stored grant: our mistake. */
+/** @throws if the text is not a valid grant, which indicates a server bug. */
 export function parseStoredGrant(text: string | null): StoredGrant {
   return storedGrant.parse(JSON.parse(text ?? ''));
 }
 
-/** @returns why a client must not redeem a code; undefined when it may. */
+/** @returns the reason that the client cannot redeem the code, or undefined if it can. */
 export function refusalOfRedemption(
   { clientId, codeChallenge }: CodeGrant,
   redeemer: { readonly clientId: string; readonly codeVerifier: string },
@@ -49,7 +49,7 @@ export function refusalOfRedemption(
 }
 
 /**
- * Whether a challenge was made from this verifier, by the method S256.
+ * Checks a PKCE verifier against its S256 challenge.
  * @param challenge 43 characters of base64url
  * @see RFC 7636, 4.6
  */

@@ -1,9 +1,9 @@
-/** Decides whether a client gets the scopes that it requests, before anything is written. Pure. */
+/** Validates OAuth authorization requests and determines the granted scopes. Pure functions. */
 
 import type { OAuthClient, OAuthClients } from './clients.ts';
 import { isGranted, parseScopes, SYNC_SCOPES } from './scopes.ts';
 
-/** Scopes for browsers that request none. */
+/** The default scopes for browsers. */
 const BROWSER_SCOPE = `profile ${SYNC_SCOPES.join(' ')}`;
 
 /** The only authentication level of this service: a password, without a second factor. @see NIST SP 800-63B */
@@ -11,14 +11,14 @@ const PASSWORD_LEVEL = 'AAL1';
 
 interface AuthorizationRequest {
   readonly clientId: string;
-  /** Separated by spaces; empty: the service chooses. */
+  /** Space-separated. If empty, the client's default scopes apply. */
   readonly scope: string;
-  /** Undefined: the client's registered one. */
+  /** Defaults to the client's registered URI. */
   readonly redirectUri: string | undefined;
   readonly responseType: string;
   readonly codeChallenge: string | undefined;
   readonly codeChallengeMethod: string | undefined;
-  /** The authentication levels that the client accepts, separated by spaces. Undefined or empty: any. */
+  /** The authentication levels that the client accepts, space-separated. Undefined or empty accepts any level. */
   readonly acrValues?: string | undefined;
 }
 
@@ -32,7 +32,7 @@ type Refusal =
 
 type GrantDecision<Granted> = { readonly refusal: Refusal } | ({ readonly refusal?: undefined } & Granted);
 
-/** @returns the grant for a code, or the first reason to refuse it. */
+/** @returns the grant for an authorization code, or the first reason to reject the request. */
 export function decideAuthorization(
   clients: OAuthClients,
   asked: AuthorizationRequest,
@@ -43,7 +43,7 @@ export function decideAuthorization(
   if (asked.responseType !== 'code') return { refusal: 'INVALID_RESPONSE_TYPE' };
   if (asked.redirectUri !== undefined && asked.redirectUri !== client.redirectUri)
     return { refusal: 'INCORRECT_REDIRECT_URI' };
-  // No client has a secret: without a challenge, a thief of the code could redeem it.
+  // All clients are public, so without PKCE an attacker could redeem a stolen code.
   if (asked.codeChallenge === undefined || asked.codeChallengeMethod !== 'S256')
     return { refusal: 'MISSING_PKCE_PARAMETERS' };
   if (asked.acrValues && !asked.acrValues.split(' ').includes(PASSWORD_LEVEL))
@@ -51,7 +51,7 @@ export function decideAuthorization(
   return { ...decided, codeChallenge: asked.codeChallenge };
 }
 
-/** @returns the client and its scopes, or the reason to refuse them. */
+/** @returns the client and its granted scopes, or the reason for rejection. */
 export function decideScope(
   clients: OAuthClients,
   { clientId, scope }: { readonly clientId: string; readonly scope: string },
@@ -64,8 +64,9 @@ export function decideScope(
 }
 
 /**
- * The granted part of the requested scopes. A browser gets those that exist here: it requests all that its version knows, and ends its
- * sign-in when it is refused. Undefined when none remains, and for any other client when one of them is not allowed.
+ * Limits the requested scopes to `limits`. For a browser, unsupported scopes are dropped, because it requests every
+ * scope it knows and aborts sign-in on an error. Returns undefined if none remain, or if any other client requests a
+ * disallowed scope.
  */
 export function scopeWithin(
   limits: string,
@@ -74,14 +75,14 @@ export function scopeWithin(
   return client.isBrowser ? remainingScope(asked, limits) : narrowScope(asked, limits);
 }
 
-/** The requested scopes, if each of them was granted before. */
+/** Returns the requested scopes if all of them are granted. */
 function narrowScope(asked: string, granted: string): string | undefined {
   const all = parseScopes(granted) ?? [];
   const scopes = parseScopes(asked);
   return scopes?.every((scope) => isGranted(scope, all)) ? scopes.join(' ') : undefined;
 }
 
-/** The granted scopes that are still allowed; undefined when none is. */
+/** Returns the granted scopes that are still allowed, or undefined if there are none. */
 export function remainingScope(granted: string, allowed: string): string | undefined {
   const all = parseScopes(allowed) ?? [];
   return (
@@ -91,7 +92,7 @@ export function remainingScope(granted: string, allowed: string): string | undef
   );
 }
 
-/** Where a browser is sent with a code: the client's redirect URL, with code and state in its query. */
+/** Adds `code` and `state` to the client's redirect URI. */
 export function redirectWithCode(redirectUri: string, { code, state }: { code: string; state: string }): string {
   const url = new URL(redirectUri);
   url.searchParams.set('code', code);

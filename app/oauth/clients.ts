@@ -1,13 +1,16 @@
-/** The OAuth clients of an environment: built-in ones, and those that operators add. All are public clients, without a secret. */
+/**
+ * The OAuth client registry: built-in clients plus those configured by the operator. All are public clients without a
+ * secret.
+ */
 
 import * as z from 'zod';
 import { parseScopes, SESSION_SCOPE, SYNC_SCOPE, THUNDERBIRD_ID, THUNDERBIRD_SYNC_SCOPE } from './scopes.ts';
 
 const CLIENTS_MAX = 64;
-/** The redirect URL of browsers, which get their code in a message of the page instead. */
+/** The redirect URI of browsers, which receive the code in a WebChannel message instead of a redirect. */
 const WEB_CHANNEL = 'urn:ietf:wg:oauth:2.0:oob:oauth-redirect-webchannel';
 
-/** Scopes in a request. A client that names none leaves the choice to the service. */
+/** The `scope` request parameter. If empty, the client's default scopes apply. */
 export const requestedScope = z
   .string()
   .max(1024)
@@ -28,16 +31,18 @@ const CLIENT = z.strictObject({
   redirectUri: z
     .string()
     .max(512)
-    .refine(isRedirectUri, { error: 'an https URL without a fragment, http on this machine, or a scheme of an app' }),
+    .refine(isRedirectUri, {
+      error: 'an https URL without a fragment, an http URL on localhost, or a custom app scheme',
+    }),
   scope: scopeList,
   /**
-   * It signs in to the account itself, as browsers do: it may request access tokens with a session alone, and gets those of its requested
-   * scopes that exist here. Other clients are refused if they request a scope that they may not have.
+   * Marks a client that signs in to the account itself. It can exchange a session directly for access tokens, and
+   * unsupported scopes are dropped from its requests. Other clients are rejected if they request a disallowed scope.
    */
   isBrowser: z.boolean().optional(),
 });
 
-/** A client that an operator adds. */
+/** A client configured by the operator. */
 type AddedClient = z.infer<typeof CLIENT>;
 
 export interface OAuthClient extends AddedClient {
@@ -52,21 +57,23 @@ const browser = (id: string, name: string, { sync = SYNC_SCOPE } = {}): OAuthCli
   isBrowser: true,
 });
 
-/** Every Firefox has its id built in. */
+/** These client ids are hard-coded in Firefox. */
 const FIREFOXES: readonly OAuthClient[] = [
   browser('5882386c6d801776', 'Firefox'),
   browser('a2270f727f45f648', 'Firefox for Android'),
   browser('1b1a3e44c54fbb58', 'Firefox for iOS'),
 ];
 
-/** Further built-in clients. If an operator added one of them before it was built in, the operator's version counts. */
+/**
+ * Other built-in clients. An operator may have configured one before it was built in, so configuration overrides these.
+ */
 const OTHERS: readonly OAuthClient[] = [
-  // The id of a discontinued password manager, which programs that sync without a browser still use.
+  // A discontinued password manager, whose id is still used by non-browser Sync clients.
   browser('e7ce535d93522896', 'Firefox Lockwise'),
   browser(THUNDERBIRD_ID, 'Thunderbird', { sync: THUNDERBIRD_SYNC_SCOPE }),
 ];
 
-/** Clients beside Firefox, as JSON text in a setting. */
+/** Parses the JSON setting that lists additional clients. */
 export const addedClients = z
   .string()
   .max(65_536)
@@ -78,7 +85,7 @@ export const addedClients = z
     context.issues.push({
       code: 'custom',
       input: text,
-      message: `a JSON list of clients, each with an id of its own, a name, a redirectUri and a scope (${faults.join('; ') || 'an id stands there twice'})`,
+      message: `a JSON list of clients, each with a unique id, a name, a redirectUri and a scope (${faults.join('; ') || 'duplicate id'})`,
     });
     return z.NEVER;
   });
@@ -97,7 +104,7 @@ function areDistinct(added: readonly AddedClient[]): boolean {
   return new Set(ids).size === ids.length;
 }
 
-/** @see RFC 8252, 7: native apps listen on loopback or have a URL scheme of their own, with a dot in it. */
+/** @see RFC 8252, 7: native apps listen on loopback or use a custom URI scheme that contains a dot. */
 function isRedirectUri(text: string): boolean {
   if (text === WEB_CHANNEL) return true;
   const url = URL.parse(text);

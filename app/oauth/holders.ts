@@ -1,12 +1,12 @@
 /**
  * Groups an account's sessions and refresh tokens by the client that holds them, and traces what issued them. Pure.
  *
- * A sign-in with the password starts a holder, whose id is that of its session. A browser that proves that it has the session gets its further
+ * A password sign-in creates a holder, identified by its session id. A browser that proves that it has the session gets its further
  * credentials under the same holder. Any other grant starts a holder that descends from the session's, with the id of its authorization code.
  * Each credential stores the whole chain, so that it can be traced after the credentials in between are gone.
  */
 
-/** Holders in one chain; a credential that is issued deeper than this joins the holder that issued it. Real clients reach 2. */
+/** The maximum chain length. A credential that is issued deeper than this joins the holder that issued it. Real clients reach 2. */
 const LINEAGE_MAX = 8;
 
 export interface Credential {

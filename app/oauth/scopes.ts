@@ -1,23 +1,23 @@
-/** The scopes of OAuth clients: what a client may do. Pure: the pages' script uses it too. */
+/** OAuth scope constants, parsing and matching. Uses no Node APIs, because the pages' script imports it. */
 
-/** Firefox Sync: its token server, and the key that its data is encrypted with. */
+/** Grants access to the Firefox Sync token server and encryption key. */
 export const SYNC_SCOPE = 'https://identity.mozilla.com/apps/oldsync';
-/** The same for Thunderbird, which syncs other data into a storage of its own. */
+/** The equivalent for Thunderbird, whose data is stored separately. */
 export const THUNDERBIRD_SYNC_SCOPE = 'https://identity.thunderbird.net/apps/sync';
-/** Clients with one of these scopes get the key that their data is encrypted with, and are devices of the account. */
+/** Clients with one of these scopes receive the Sync encryption key and count as devices of the account. */
 export const SYNC_SCOPES: readonly string[] = [SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE];
-/** A session of the account, which browsers on telephones request beside their tokens. */
+/** Grants a session token. Mobile browsers request it along with their OAuth tokens. */
 export const SESSION_SCOPE = 'https://identity.mozilla.com/tokens/session';
 
-/** Client id of Thunderbird, by which the pages distinguish it from Firefox. */
+/** Thunderbird's client id, which the pages use to distinguish it from Firefox. */
 export const THUNDERBIRD_ID = '8269bacd7bbc7f80';
 
 const SCOPE = /^[\x21\x23-\x5b\x5d-\x7e]{1,128}$/;
 const SCOPES_MAX = 16;
 
 /**
- * The scopes in a text, each once, in their order.
- * @returns undefined for a text without any, or with an invalid one.
+ * Parses a space-separated scope list, removing duplicates and preserving order.
+ * @returns undefined if the list is empty or invalid.
  * @see RFC 6749, 3.3
  */
 export function parseScopes(text: string): readonly string[] | undefined {
@@ -28,8 +28,8 @@ export function parseScopes(text: string): readonly string[] | undefined {
 }
 
 /**
- * Whether a scope is granted, by itself or as a part of another: `profile` includes `profile:email`, but no right to write; a right to write
- * includes the right to read.
+ * Whether a scope is granted directly or implied by another. `profile` implies `profile:email` but no write scope, and
+ * a write scope implies read access.
  */
 export function isGranted(scope: string, granted: readonly string[]): boolean {
   const isPart = (one: string) => !one.includes('/') && `${scope}:`.startsWith(`${one}:`) && !scope.endsWith(':write');

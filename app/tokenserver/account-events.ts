@@ -1,4 +1,4 @@
-/** Handles account events from the accounts service: they end older credentials. */
+/** Consumes account events and revokes the credentials that they invalidate. */
 
 import * as z from 'zod';
 import type { Log } from '../platform/log.ts';
@@ -8,7 +8,7 @@ import type { AssignmentWriter } from '../storage/commands/table.ts';
 const uid = z.string().regex(/^[\w-]{1,64}(@[\w.:-]{1,190})?$/);
 const iss = z.string().max(190).optional();
 
-/** Events that end credentials. Other events and unused members are ignored. */
+/** Events that revoke credentials. Other events and unknown fields are ignored. */
 const accountEvent = z.discriminatedUnion('event', [
   z.object({ event: z.literal('delete'), uid, iss }),
   z.object({ event: z.enum(['reset', 'passwordChange']), uid, iss, generation: z.int().positive() }),
@@ -16,21 +16,18 @@ const accountEvent = z.discriminatedUnion('event', [
 
 interface AccountEventsOptions {
   readonly writer: Pick<AssignmentWriter, 'applyAccountEvent'>;
-  /** The host of the accounts, for events that name none. */
+  /** The default account host, for events without an issuer. */
   readonly usersHost: string;
   readonly log: Log;
 }
 
-/**
- * Makes a handler for messages of the queue of account events. A message may come more than once, and late. One that ends no
- * credentials is ignored.
- */
+/** Creates the handler for the account event queue. Messages may be duplicated or late. */
 export function createAccountEvents(options: AccountEventsOptions): (body: string) => Promise<void> {
   const { writer, usersHost, log } = options;
   return async (body) => {
     const parsed = accountEvent.safeParse(readTopicMessage(body));
     if (!parsed.success) {
-      log.info('a message in the queue of account events ends no credentials');
+      log.info('ignored an account event message that revokes no credentials');
       return;
     }
     const { data: event } = parsed;

@@ -1,4 +1,4 @@
-/** Finds the node of a user: by one read if nothing has changed, else through a dbwriter. */
+/** Resolves a user's storage node. The common case is a single read, and any change goes through a dbwriter. */
 
 import { decideUser, type UserClaims } from '../assignments/decide-user.ts';
 import type { Count } from '../platform/figures.ts';
@@ -11,13 +11,13 @@ import { refusedUser, TokenRefused } from './token-errors.ts';
 interface AssigningOptions {
   readonly reader: AssignmentReader;
   readonly writer: AssignmentWriter;
-  /** Whether users without a node are given one. */
+  /** Whether new users are assigned a node. */
   readonly newUsers: boolean;
   readonly count: Count;
 }
 
 interface AssignedUser extends UserClaims, Pick<Assignment, 'uid' | 'node'> {
-  /** How the service's endpoints are made. */
+  /** The service's endpoint URL pattern. */
   readonly pattern: string;
 }
 
@@ -26,7 +26,7 @@ interface Request {
   readonly proof: Proof;
 }
 
-/** Makes a function that finds a user's node. It throws TokenRefused, or StoreUnavailable. */
+/** Creates the function that resolves a user's node. It throws TokenRefused or StoreUnavailable. */
 export function createAssigner(options: AssigningOptions): (request: Request) => Promise<AssignedUser> {
   const { reader, newUsers, count } = options;
   return async (request) => {
@@ -35,13 +35,14 @@ export function createAssigner(options: AssigningOptions): (request: Request) =>
     if (pattern === undefined) throw unknownEndpoint(service);
     const decided = decideUser(user, proof, { newUsers });
     if (decided.decision === 'accept' && user !== undefined) return { ...user, pattern };
-    // This region's data may be outdated, so only a refusal that is final in any case is answered without asking the other regions.
+    // The local replica may be stale, so reject here only if newer data could not change the result.
     if (decided.decision === 'refuse' && decided.isFinal) throw refusedUser(decided.refusal);
     count('token.settled');
     try {
       return await assign(options, request);
     } catch (error) {
-      // A newer password must be recorded in the end, but its owner need not wait until all regions agree on it.
+      // The new generation can be recorded by a later request, so serve the user even if the global write is
+      // unavailable.
       if (decided.decision !== 'raise' || user === undefined || !(error instanceof StoreUnavailable)) throw error;
       return { ...user, ...decided.user, pattern };
     }
@@ -69,7 +70,9 @@ async function assign(
       throw refusedUser(assigned.refusal);
     case 'no-capacity':
       count('token.no_capacity');
-      throw new TokenRefused('NO_CAPACITY', { cause: new Error(`no node of ${service} has room for another user`) });
+      throw new TokenRefused('NO_CAPACITY', {
+        cause: new Error(`no node of ${service} has capacity for another user`),
+      });
     case 'unknown-service':
       throw unknownEndpoint(service);
   }

@@ -1,4 +1,4 @@
-/** Authenticates a request, by the scheme of its Authorization header. */
+/** Authenticates a request with BrowserID or OAuth, depending on its Authorization scheme. */
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { type KeyId, type Proof, readClientState, readKeyId } from './proofs/proof.ts';
@@ -6,27 +6,27 @@ import { TokenRefused } from './token-errors.ts';
 
 export interface Provers {
   readonly browserid: (assertion: string, clientState: string) => Promise<Proof>;
-  /** Undefined where bearer tokens are not accepted. */
+  /** Undefined if bearer tokens are disabled. */
   readonly oauth: ((token: string, keyId: KeyId | undefined) => Promise<Proof>) | undefined;
 }
 
-/** Clients of 2012 wrote `Browser-ID`. */
+/** Clients from 2012 send `Browser-ID`. */
 const SCHEMES = ['browserid', 'browser-id', 'bearer'];
 
-/** The proof of identity in a request. @throws TokenRefused, or VerifierUnavailable. */
+/** Verifies the request's credentials and returns the identity. @throws TokenRefused or VerifierUnavailable. */
 export async function authenticate(headers: IncomingHttpHeaders, { browserid, oauth }: Provers): Promise<Proof> {
-  // Checked first, even before credentials: clients' test suites rely on that.
+  // Client test suites expect this header to be validated before the credentials.
   const clientState = readClientState(textOf(headers['x-client-state']));
   const [, scheme = '', credentials = ''] = /^\s*(\S+)\s+(.*)$/.exec(headers.authorization ?? '') ?? [];
   if (credentials === '')
     throw new TokenRefused('UNAUTHORIZED', { reason: 'no credentials in the Authorization header' });
   const kind = scheme.toLowerCase();
   if (!SCHEMES.includes(kind) || (kind === 'bearer' && oauth === undefined))
-    throw new TokenRefused('UNSUPPORTED_SCHEME', { reason: 'credentials of a kind that is not taken' });
+    throw new TokenRefused('UNSUPPORTED_SCHEME', { reason: 'unsupported authorization scheme' });
   const keyIdText = textOf(headers['x-keyid']);
   const keyId = keyIdText === undefined ? undefined : readKeyId(keyIdText);
   if (keyId !== undefined && clientState !== '' && keyId.clientState !== clientState)
-    throw new TokenRefused('OTHER_CLIENT_STATE', { reason: 'X-KeyID and X-Client-State name two keys' });
+    throw new TokenRefused('OTHER_CLIENT_STATE', { reason: 'X-KeyID and X-Client-State identify different keys' });
   if (kind === 'bearer' && oauth !== undefined) return oauth(credentials, keyId);
   return browserid(credentials, clientState);
 }

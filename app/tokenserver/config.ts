@@ -1,4 +1,4 @@
-/** Settings of the token server. */
+/** The token server's configuration schema. */
 
 import * as z from 'zod';
 import { isLoopback } from '../platform/addresses.ts';
@@ -19,68 +19,72 @@ import {
 import { checkStore, storeSettings } from '../storage/settings.ts';
 
 const ISSUERS_MAX = 20;
-/** A key whose private half anybody can compute: see `assertion-maker.ts`. */
+/** Selects a test key whose private key is publicly derivable. See `assertion-maker.ts`. */
 export const WELL_KNOWN_KEY = 'well-known';
 
 const issuerUrls = z
   .string()
   .transform((text): readonly string[] => text.split(','))
   .refine((urls) => urls.length <= ISSUERS_MAX && urls.every((url) => httpUrl.safeParse(url).success), {
-    error: `up to ${ISSUERS_MAX} http or https URLs with commas between them`,
+    error: `up to ${ISSUERS_MAX} comma-separated http or https URLs`,
   });
 
-/** Settings of the token server. The topology renders the same schema, so a template cannot forget or invent one. */
+/** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
 export const TOKENSERVER_SETTINGS = z
   .strictObject({
     TOKENSERVER_ENVIRONMENT: oneOf('development', 'loadtest', 'production')
       .default('production')
       .describe(
-        'development trusts any issuer for its own users when asked to; loadtest may trust the key of load generators; nobody gets either unasked',
+        'development allows trusting any issuer, and loadtest allows trusting the load generator key; both must be enabled explicitly',
       ),
     ...serviceSettings('TOKENSERVER'),
-    TOKENSERVER_PUBLIC_URL: httpUrl.describe('how clients reach the service: assertions must be made for its origin'),
+    TOKENSERVER_PUBLIC_URL: httpUrl.describe('URL that clients use; its origin is the required assertion audience'),
     ...storeSettings('TOKENSERVER'),
     TOKENSERVER_DBWRITER_URL: httpUrl,
-    TOKENSERVER_DBWRITER_SECRET: secretReference.describe('shared with the dbwriters'),
+    TOKENSERVER_DBWRITER_SECRET: secretReference.describe('secret shared with the dbwriters'),
     ...callSettings('TOKENSERVER'),
-    TOKENSERVER_SIGNING_SECRET: secretReference.describe('secrets shared with nodes, and the key that hides user ids'),
+    TOKENSERVER_SIGNING_SECRET: secretReference.describe(
+      'secrets shared with storage nodes, and the key that hashes user ids',
+    ),
     TOKENSERVER_TOKEN_SECONDS: integerFrom(60, 86_400)
       .default(3600)
-      .describe("how long a token is good: by as much a thief of a node's secret may be ahead of whoever replaces it"),
-    TOKENSERVER_NEW_USERS: flag.default(true).describe('give nodes to users who have none'),
+      .describe('token lifetime, which is also how long a stolen node secret can stay useful after rotation'),
+    TOKENSERVER_NEW_USERS: flag.default(true).describe('assign storage nodes to new users'),
     TOKENSERVER_ACCOUNTS_URL: httpUrl.describe(
-      'the accounts service, whose users these are: it publishes its keys there',
+      'URL of the accounts service, which authenticates the users and publishes its keys there',
     ),
-    TOKENSERVER_OTHER_ISSUERS: issuerUrls.optional().describe('who else may vouch for users, also for those of others'),
+    TOKENSERVER_OTHER_ISSUERS: issuerUrls
+      .optional()
+      .describe('additional BrowserID issuers, trusted for users of any domain'),
     TOKENSERVER_OAUTH_URL: httpUrl
       .optional()
-      .describe('the OAuth server whose bearer tokens are taken; unset: none are'),
+      .describe('OAuth server whose bearer tokens are accepted; if unset, bearer tokens are rejected'),
     TOKENSERVER_WEBHOOK_AUDIENCE: z
       .string()
-      .regex(/^[\w-]{1,64}$/, { error: 'the client id by which the OAuth server knows this service' })
+      .regex(/^[\w-]{1,64}$/, { error: "this service's OAuth client id" })
       .optional()
-      .describe('take account events by web hook, signed for this client id'),
+      .describe('accept account events by webhook, signed for this client id'),
     TOKENSERVER_ANY_ISSUER: flag.default(false).describe('trust any domain for its own users; development only'),
-    TOKENSERVER_EVENTS_QUEUE_URL: httpUrl.optional().describe('queue of account events; unset: the store has them'),
+    TOKENSERVER_EVENTS_QUEUE_URL: httpUrl
+      .optional()
+      .describe('SQS queue of account events; if unset, events are applied through the shared store'),
     TOKENSERVER_CRYPTO: oneOf('threads', 'libuv', 'inline')
       .default('threads')
-      .describe('of no effect any more, as is the next: Node verifies signatures beside the requests'),
+      .describe('ignored, like TOKENSERVER_CRYPTO_THREADS: signatures are verified on the libuv thread pool'),
     TOKENSERVER_CRYPTO_THREADS: integerFrom(1, 128).optional(),
     TOKENSERVER_CRYPTO_WAITING_MAX: integerFrom(1, 100_000)
       .default(1000)
-      .describe('assertions that wait before the answer is 503'),
-    TOKENSERVER_CORS: flag.default(false).describe('let pages of any origin ask for tokens: Firefox needs no page'),
+      .describe('maximum pending assertion verifications; further requests get 503'),
+    TOKENSERVER_CORS: flag.default(false).describe('allow cross-origin token requests; Firefox does not need this'),
     TOKENSERVER_BACKOFF_PERCENT: integerFrom(0, 100)
       .default(0)
-      .describe('of the answers that send clients away for a while: none, until an operator sees too many'),
-    TOKENSERVER_BACKOFF_SECONDS: integerFrom(0, 86_400).default(0).describe('for how long'),
-    TOKENSERVER_CONDITIONS_URL: httpUrl
-      .optional()
-      .describe('conditions that a client must say it has accepted; unset: none'),
+      .describe('percentage of responses that carry backoff headers; raise it to shed load'),
+    TOKENSERVER_BACKOFF_SECONDS: integerFrom(0, 86_400).default(0).describe('backoff duration sent to clients'),
+    TOKENSERVER_CONDITIONS_URL: httpUrl.optional().describe('terms of service that clients must accept; none if unset'),
     TOKENSERVER_LOADTEST_KEY: z
       .union([z.literal(WELL_KNOWN_KEY), secretReference], { error: `${WELL_KNOWN_KEY}, or a secret reference` })
       .optional()
-      .describe('the public key by which load generators vouch for users at loadtest.local; unset: nobody can'),
+      .describe('public key that load generators use to certify users at loadtest.local; disabled if unset'),
   })
   .check((payload) => {
     const { value } = payload;
@@ -88,7 +92,7 @@ export const TOKENSERVER_SETTINGS = z
     checkStore('TOKENSERVER', value, need);
     checkTlsFiles('TOKENSERVER', value, need);
     if (value.TOKENSERVER_WEBHOOK_AUDIENCE !== undefined && value.TOKENSERVER_OAUTH_URL === undefined)
-      need('TOKENSERVER_WEBHOOK_AUDIENCE', 'none without TOKENSERVER_OAUTH_URL, whose keys sign the events');
+      need('TOKENSERVER_WEBHOOK_AUDIENCE', 'unset without TOKENSERVER_OAUTH_URL, whose keys sign the events');
     if (value.TOKENSERVER_LOADTEST_KEY === WELL_KNOWN_KEY && !isLoopback(value.TOKENSERVER_LISTEN_HOST))
       need('TOKENSERVER_LOADTEST_KEY', 'a secret reference, unless the service listens on loopback');
     if (value.TOKENSERVER_ENVIRONMENT !== 'development') checkPublic(value, need);
@@ -96,7 +100,7 @@ export const TOKENSERVER_SETTINGS = z
 
 export type TokenserverConfig = Readonly<z.infer<typeof TOKENSERVER_SETTINGS>>;
 
-/** What must hold where strangers reach the service. */
+/** Validates the settings of a publicly reachable service. */
 function checkPublic(value: TokenserverConfig, need: Need): void {
   const urls = ['TOKENSERVER_PUBLIC_URL', 'TOKENSERVER_ACCOUNTS_URL', 'TOKENSERVER_OAUTH_URL'] as const;
   for (const name of urls)
@@ -105,12 +109,12 @@ function checkPublic(value: TokenserverConfig, need: Need): void {
     need('TOKENSERVER_OTHER_ISSUERS', `https URLs in ${value.TOKENSERVER_ENVIRONMENT}`);
   if (value.TOKENSERVER_ANY_ISSUER) need('TOKENSERVER_ANY_ISSUER', `false in ${value.TOKENSERVER_ENVIRONMENT}`);
   if (value.TOKENSERVER_ENVIRONMENT === 'production' && value.TOKENSERVER_LOADTEST_KEY !== undefined)
-    need('TOKENSERVER_LOADTEST_KEY', 'none in production');
+    need('TOKENSERVER_LOADTEST_KEY', 'unset in production');
 }
 
 /**
- * Reads a token server's settings from variables that begin with TOKENSERVER_.
- * @throws one ConfigError that names every fault.
+ * Reads the TOKENSERVER_* environment variables.
+ * @throws a single ConfigError that lists every invalid variable.
  */
 export function readTokenserverConfig(environment: Environment): TokenserverConfig {
   return readConfig('TOKENSERVER_', TOKENSERVER_SETTINGS, environment);

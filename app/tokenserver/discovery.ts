@@ -1,4 +1,4 @@
-/** The document at `/`: the services that the token server has tokens for, and the issuers that it trusts. */
+/** Builds the discovery document served at `/`, which lists the supported services and trusted issuers. */
 
 import { APPLICATIONS } from '../assignments/services.ts';
 import { SYNC_SCOPE } from '../oauth/scopes.ts';

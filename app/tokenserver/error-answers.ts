@@ -1,4 +1,4 @@
-/** Converts any error into the error bodies that clients of the token server know. */
+/** Maps thrown errors to the token server's error responses. */
 
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Log } from '../platform/log.ts';
@@ -7,17 +7,17 @@ import { VerifierUnavailable } from './signature-verifier.ts';
 import { TOKEN_ERRORS, TokenRefused, tokenErrorBody } from './token-errors.ts';
 
 const RETRY_AFTER_SECONDS = 30;
-/** Spreads retries, so that clients that were refused together do not all return at once. */
+/** Jitter, so that clients rejected together do not all retry at the same time. */
 const RETRY_SPREAD_SECONDS = 10;
 const REASON_CHARACTERS_MAX = 200;
 
-/** Answers every error of the routes, and every unknown path. */
+/** Registers the error and not-found handlers. */
 export function answerErrors(app: FastifyInstance, log: Log): void {
   app.setErrorHandler((error, request, reply) => answerError(error, { request, reply, log }));
   app.setNotFoundHandler((request, reply) => answerError(new TokenRefused('NOT_FOUND'), { request, reply, log }));
 }
 
-/** Answers one error. An unexpected one is logged with its cause, and answered without details. */
+/** Logs an error and sends its response. The details of an unexpected error are only logged. */
 export function answerError(
   thrown: unknown,
   { request, reply, log }: { request: FastifyRequest; reply: FastifyReply; log: Log },
@@ -27,7 +27,7 @@ export function answerError(
   if (statusCode >= 500) {
     const { cause = thrown } = refused;
     const line = { err: cause, code: refused.code, reason: refused.reason, route: request.routeOptions.url };
-    if (statusCode === 503) log.warn(line, 'answered that a part of the service is unavailable');
+    if (statusCode === 503) log.warn(line, 'returned 503: a dependency is unavailable');
     else log.error(line, 'a request failed');
   } else log.info(refusalLine(refused, request), 'refused a request');
   if (statusCode === 503)
@@ -48,7 +48,7 @@ function asRefused(thrown: unknown): TokenRefused {
   const isUnavailable = thrown instanceof StoreUnavailable || thrown instanceof VerifierUnavailable;
   const { statusCode, name } = thrown as Partial<FastifyError>;
   if (isUnavailable || name === 'AskTimedOut') return new TokenRefused('UNAVAILABLE', { cause: thrown });
-  // For example a path that cannot be decoded, or a parameter that is too long: the client's mistakes.
+  // Client errors raised by Fastify, such as an undecodable path or an overlong parameter.
   if (statusCode !== undefined && statusCode >= 400 && statusCode < 500)
     return new TokenRefused('MALFORMED_REQUEST', { cause: thrown });
   return new TokenRefused('INTERNAL', { cause: thrown });

@@ -1,4 +1,4 @@
-/** The headers of every answer: the time, with which clients correct their clocks, and when to come back. */
+/** Headers added to every token server response: the server time for clock correction, backoff and CORS. */
 
 import type { FastifyInstance } from 'fastify';
 
@@ -11,15 +11,15 @@ const CORS_HEADERS = {
 } as const;
 
 export interface HeaderOptions {
-  /** Allows requests from pages of any origin. */
+  /** Allows cross-origin requests from any origin. */
   readonly cors: boolean;
-  /** The percentage of answers that ask clients to come back later than they would. */
+  /** The percentage of responses that carry backoff headers. */
   readonly backoffPercent: number;
   readonly backoffSeconds: number;
   readonly now: () => number;
 }
 
-/** The headers of an answer that is sent now. */
+/** Builds the headers for one response. */
 export function commonHeaders({ cors, backoffPercent, backoffSeconds, now }: HeaderOptions): Record<string, string> {
   const isLater = backoffPercent > 0 && Math.random() * 100 < backoffPercent;
   const later = String(backoffSeconds);
@@ -33,7 +33,7 @@ export function commonHeaders({ cors, backoffPercent, backoffSeconds, now }: Hea
   };
 }
 
-/** Sets the headers as soon as a request arrives, so that no answer lacks them. */
+/** Sets the headers in `onRequest`, so that error responses have them too. */
 export function registerHeaders(app: FastifyInstance, options: HeaderOptions): void {
   app.addHook('onRequest', (request, reply, done) => {
     reply.headers(commonHeaders(options));

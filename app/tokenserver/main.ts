@@ -1,4 +1,4 @@
-/** The process of a token server. */
+/** Entry point of the token server. */
 
 import type { FastifyInstance } from 'fastify';
 import { Agent } from 'undici';
@@ -91,7 +91,7 @@ await runService({
   },
 });
 
-/** One HTTP agent for hosts from the settings, and a guarded one for hosts that clients name. */
+/** Creates one HTTP agent for configured hosts, and an SSRF-guarded one for client-supplied hosts. */
 function openAgents() {
   return {
     trusted: new Agent({ connections: ISSUER_CONNECTIONS_MAX, maxResponseSize: ISSUER_ANSWER_BYTES_MAX }),
@@ -134,11 +134,11 @@ async function createProvers(
   return { browserid, oauth };
 }
 
-/** Keys with which load generators sign for users of a domain that nobody owns. */
+/** Loads the public key that load generators use to certify users of the reserved load test domain. */
 async function loadtestKeys(config: TokenserverConfig, log: Log): Promise<ReadonlyMap<string, readonly string[]>> {
   const { TOKENSERVER_LOADTEST_KEY: reference } = config;
   if (reference === undefined) return new Map();
-  log.warn({ domain: LOADTEST_HOST }, 'load generators can make users here: this is no service for people');
+  log.warn({ domain: LOADTEST_HOST }, 'load generators can create users on this server: do not use it for real users');
   const key =
     reference === WELL_KNOWN_KEY
       ? wellKnownKey(LOADTEST_HOST).publicKey

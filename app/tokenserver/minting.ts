@@ -1,4 +1,4 @@
-/** Makes tokens with each node's newest secret, which is read again now and then, so that a rotation needs no restart. */
+/** Signs tokens with each node's newest secret. The secrets are reloaded periodically, so rotation needs no restart. */
 
 import { randomUUID } from 'node:crypto';
 import { signingSecretOf } from '../assignments/node-secrets.ts';
@@ -8,12 +8,12 @@ import { type TokenUser, tokenPayload } from '../assignments/token-payload.ts';
 import type { Log } from '../platform/log.ts';
 import { TokenRefused } from './token-errors.ts';
 
-/** How often the secret is read again, and how often at most when a node has none yet. */
+/** The normal reload interval, and the minimum interval when a node's secret is missing. */
 const FRESH_MS = 30_000;
 const MISSING_FRESH_MS = 1000;
-/** After a pause without requests, the known secrets may be ones that nodes no longer accept: the next token waits for a new read. */
+/** After an idle period, nodes may no longer accept the cached secrets, so the next request waits for a reload. */
 const STALE_MS = 60_000;
-/** Three bytes in hex, as in tokenlib. Cut from a uuid, since node:crypto caches randomness for these. */
+/** Three bytes in hex, as in tokenlib. Taken from a UUID, because `randomUUID` uses cached entropy. */
 const SALT_CHARACTERS = 6;
 
 interface MintedToken extends ServiceToken {
@@ -45,7 +45,7 @@ export function createMinter({ secret: first, readSecret, now, log }: MinterOpti
       known = { secret: await readSecret(), readAt: now(), signers: new Map() };
     } catch (error) {
       known = { ...known, readAt: now() };
-      log.error({ err: error }, 'the signing secret cannot be read again: tokens are signed with the last known one');
+      log.error({ err: error }, 'failed to reload the signing secret: signing with the cached one');
     } finally {
       reading = undefined;
     }
@@ -63,7 +63,7 @@ export function createMinter({ secret: first, readSecret, now, log }: MinterOpti
   return {
     mint: async (user, seconds) => {
       const ageMs = now() - known.readAt;
-      // A clock that was set back must not prolong the use of a known secret.
+      // A negative age means that the clock was set back, which must not extend the cache lifetime.
       if (ageMs > FRESH_MS || ageMs < 0) reading ??= readAgain();
       if (ageMs > STALE_MS || ageMs < 0) await reading;
       if (signerOf(user.node) === undefined && now() - known.readAt > MISSING_FRESH_MS) {
@@ -72,7 +72,7 @@ export function createMinter({ secret: first, readSecret, now, log }: MinterOpti
       }
       const sign = signerOf(user.node);
       if (sign === undefined) {
-        const cause = new Error(`${user.node} has no secret: picl-idp secrets rotate gives it one`);
+        const cause = new Error(`${user.node} has no secret: run picl-idp secrets rotate to create one`);
         throw new TokenRefused('UNAVAILABLE', { cause });
       }
       const { metricsKey } = known.secret;

@@ -1,4 +1,4 @@
-/** The API document of the token server, made from its answers and the table of its errors. */
+/** Generates the token server's OpenAPI document from its response schema and error table. */
 
 import * as z from 'zod';
 import { tokenAnswer } from './token-answer.ts';
@@ -6,7 +6,7 @@ import { TOKEN_ERRORS } from './token-errors.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Errors that any path can answer. */
+/** Errors that any path can return. */
 const OF_ANY_PATH = ['NOT_FOUND', 'MALFORMED_REQUEST'];
 
 /** @see OpenAPI 3.1 */
@@ -16,12 +16,16 @@ export function tokenServerDocument(): Json {
     info: {
       title: 'Token server API',
       version: '1.0',
-      description:
-        "Gives a user of a service the address of the node that has the user's data, and a signed token for it.",
+      description: "Returns the URL of the storage node that holds a user's data, and a signed token for that node.",
       license: { name: 'MPL-2.0', identifier: 'MPL-2.0' },
     },
     paths: {
-      '/': { get: { summary: 'Tells services and trusted issuers.', responses: { 200: { description: 'Done.' } } } },
+      '/': {
+        get: {
+          summary: 'Lists the supported services and trusted issuers.',
+          responses: { 200: { description: 'Success.' } },
+        },
+      },
       '/1.0/{application}/{version}': { get: tokenOperation() },
     },
     components: {
@@ -30,7 +34,7 @@ export function tokenServerDocument(): Json {
           type: 'http',
           scheme: 'browserid',
           description:
-            'A certificate of the accounts service and an assertion for the origin of this service, with ~ between them.',
+            "A certificate from the accounts service and an assertion for this service's origin, joined by ~.",
         },
         bearer: { type: 'http', scheme: 'bearer', bearerFormat: 'JWT' },
       },
@@ -56,26 +60,26 @@ function tokenOperation(): Json {
   });
   const { $schema: _dialect, ...answer } = z.toJSONSchema(tokenAnswer, { io: 'output' });
   return {
-    summary: 'Gives a token for the node of the user.',
+    summary: "Issues a token for the user's storage node.",
     security: [{ browserid: [] }, { bearer: [] }],
     parameters: [
       inPath('application', 'sync'),
       inPath('version', '1.5'),
+      header('X-Client-State', "For BrowserID: the first 16 bytes of the encryption key's hash, in hex."),
       header(
-        'X-Client-State',
-        'With an assertion: hex of the first 16 bytes of a hash of the key that data are encrypted with.',
+        'X-KeyID',
+        "For bearer tokens: the encryption key's creation time in ms, a dash, and the first 16 bytes of its hash in base64url.",
       ),
-      header('X-KeyID', 'With a bearer token: when that key was made, in ms, a dash, and the same bytes in base64url.'),
       {
         name: 'duration',
         in: 'query',
         required: false,
-        description: 'Seconds, if fewer than usual.',
+        description: 'The requested token lifetime in seconds, if shorter than the default.',
         schema: { type: 'integer' },
       },
     ],
     responses: {
-      200: { description: 'Done.', content: { 'application/json': { schema: answer } } },
+      200: { description: 'Success.', content: { 'application/json': { schema: answer } } },
       ...errorResponses(),
     },
   };

@@ -1,4 +1,4 @@
-/** The HTTP server of the token server. */
+/** The token server's HTTP routes. */
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { APPLICATIONS } from '../assignments/services.ts';
@@ -17,7 +17,7 @@ import type { Minter } from './minting.ts';
 import type { TokenAnswer } from './token-answer.ts';
 import { TokenRefused, tokenErrorBody } from './token-errors.ts';
 
-/** Web hooks have signed events as body; no other request has one. */
+/** Only webhook requests have a body. */
 const BODY_BYTES_MAX = 16_384;
 
 export interface TokenServerOptions extends HeaderOptions {
@@ -29,14 +29,14 @@ export interface TokenServerOptions extends HeaderOptions {
   /** The document at `/`, for clients and operators. */
   readonly discovery: Readonly<Record<string, unknown>>;
   readonly tokenSeconds: number;
-  /** Conditions that a client must say it has accepted. */
+  /** The terms of service that clients must accept. */
   readonly conditionsUrl: string | undefined;
-  /** Resolves when the store and the signature verifier answer. */
+  /** Resolves if the store and the signature verifier are healthy. */
   readonly heartbeat: () => Promise<void>;
   /** Adds a route that fails, so that an operator can see how an unexpected error is logged. */
   readonly development: boolean;
   readonly drainMs: number;
-  /** The URL of the service for clients. Proxies may remove its path or not. @default a URL without a path */
+  /** The URL that clients use. Routes work whether or not a proxy strips its path. @default a URL without a path */
   readonly publicUrl?: string;
   readonly tls?: HttpServerOptions['tls'];
 }
@@ -70,7 +70,7 @@ export function createTokenServer(options: TokenServerOptions): FastifyInstance 
   for (const path of new Set(['/', `${pathPrefix}/`, pathPrefix || '/'])) app.get(path, async () => discovery);
   if (development)
     app.get('/__error__', async () => {
-      throw new Error('asked for by /__error__');
+      throw new Error('test error triggered by /__error__');
     });
   for (const root of rootAndPrefix(publicUrl)) registerTokenRoute(app, { ...options, root });
   return app;
@@ -81,7 +81,7 @@ interface TokenRequest {
   Querystring: { readonly duration?: unknown };
 }
 
-/** GET /1.0/{application}/{version}. 200 with a token; the errors are in `token-errors.ts`. */
+/** Registers GET /1.0/{application}/{version}, which returns a token. Errors are listed in `token-errors.ts`. */
 function registerTokenRoute(app: FastifyInstance, options: TokenServerOptions & { readonly root: string }): void {
   const path = `${options.root}/1.0/:application/:version`;
   app.get<TokenRequest>(path, (request) => giveToken(request, options));
@@ -89,7 +89,7 @@ function registerTokenRoute(app: FastifyInstance, options: TokenServerOptions & 
     reply.header('allow', 'GET, HEAD');
     throw new TokenRefused('METHOD_NOT_ALLOWED');
   };
-  // Before the body is read, since no body would make the request valid.
+  // Reject in `onRequest` to avoid reading the body.
   app.route({ method: ['POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'], url: path, onRequest: refuse, handler: refuse });
 }
 
@@ -98,7 +98,7 @@ async function giveToken(request: FastifyRequest<TokenRequest>, options: TokenSe
   const service = serviceOf(request.params);
   if (conditionsUrl !== undefined && request.headers['x-conditions-accepted'] === undefined) {
     const urls = { tos: conditionsUrl };
-    // Some clients read one of the two names, some the other.
+    // Clients differ in which of the two fields they read.
     throw new TokenRefused('CONDITIONS_NOT_ACCEPTED', { extras: { urls, condition_urls: urls } });
   }
   const proof = await authenticate(request.headers, provers);
@@ -127,7 +127,7 @@ function serviceOf({ application, version }: TokenRequest['Params']): string {
   return `${application}-${version}`;
 }
 
-/** The duration of a token: a client may request less than the usual time; other values are ignored. */
+/** Returns the token lifetime. A client may request less than the default, and other values are ignored. */
 function secondsOf(asked: unknown, tokenSeconds: number): number {
   const seconds = typeof asked === 'string' && /^\d{1,9}$/.test(asked) ? Number(asked) : 0;
   return seconds > 0 && seconds < tokenSeconds ? seconds : tokenSeconds;

@@ -1,14 +1,14 @@
-/** Verifies signatures of assertions on libuv's threads, which keeps the event loop free. The number of requests and their wait are limited. */
+/** Verifies assertion signatures on the libuv thread pool, with a bounded queue and a timeout. */
 
 import { readBackedAssertion } from '../browserid/assertion.ts';
 import { createSignatureVerifier, type SignatureCheck } from '../browserid/signatures.ts';
 import { createAssertionKey, makeAssertion } from '../loadtest/assertion-maker.ts';
 import { withTimeout } from '../platform/bounded-calls.ts';
 
-/** Clients wait no longer. */
+/** Clients time out after this long. */
 const VERIFY_MS_MAX = 5000;
 
-/** No signature can be verified now: too many wait, or the self-test failed. */
+/** The queue is full or the self-test failed. */
 export class VerifierUnavailable extends Error {
   override readonly name = 'VerifierUnavailable';
 }
@@ -16,20 +16,21 @@ export class VerifierUnavailable extends Error {
 export interface AssertionVerifier {
   /**
    * Whether both signatures of an assertion are valid.
-   * @throws VerifierUnavailable when too many wait, AskTimedOut when the answer does not come in time.
+   * @throws VerifierUnavailable if the queue is full, or AskTimedOut on timeout.
    */
   verify(check: SignatureCheck): Promise<boolean>;
 }
 
-/** @param waitingMax assertions that are being verified or wait; one more is refused at once */
+/** @param waitingMax the maximum number of running and queued verifications. Further calls fail immediately. */
 export function createAssertionVerifier({ waitingMax }: { waitingMax: number }): AssertionVerifier {
   const { checkLater } = createSignatureVerifier();
   let waiting = 0;
   return {
     verify: async (check) => {
-      if (waiting >= waitingMax) throw new VerifierUnavailable(`${waitingMax} assertions wait to be verified`);
+      if (waiting >= waitingMax)
+        throw new VerifierUnavailable(`${waitingMax} assertions are already pending verification`);
       waiting += 1;
-      // An assertion occupies its slot until a thread is done with it, even if nobody waits for it any more.
+      // Hold the slot until the thread finishes, even if the caller has timed out.
       const checked = checkLater(check).finally(() => {
         waiting -= 1;
       });
@@ -38,7 +39,7 @@ export function createAssertionVerifier({ waitingMax }: { waitingMax: number }):
   };
 }
 
-/** Makes a self-test, which verifies a valid assertion at each call. It throws VerifierUnavailable when that fails. */
+/** Creates a health check that verifies a known-good assertion and throws VerifierUnavailable if that fails. */
 export function createCanary(verifier: AssertionVerifier): () => Promise<void> {
   const key = createAssertionKey();
   const { certificate, assertion } = readBackedAssertion(
@@ -55,6 +56,6 @@ export function createCanary(verifier: AssertionVerifier): () => Promise<void> {
   const check = { certificate: certificate.signed, assertion: assertion.signed, issuerKeys, userKey: key.publicKey };
   return async () => {
     if (!(await verifier.verify(check)))
-      throw new VerifierUnavailable('the self-test failed: a valid signature was refused');
+      throw new VerifierUnavailable('the self-test failed: a valid signature was rejected');
   };
 }

@@ -1,16 +1,16 @@
-/** The answer to a valid proof, and the routes as the API document describes them. */
+/** The schema of a successful token response. */
 
 import * as z from 'zod';
 
-/** Some client needs each of these members. */
+/** Every field is required by at least one client. */
 export const tokenAnswer = z.strictObject({
-  id: z.string().describe('the token: the Hawk id of requests to the node'),
-  key: z.string().describe('the Hawk key, used as its text'),
-  uid: z.int().describe("the user's number on the node"),
-  api_endpoint: z.string().describe("where the user's data are"),
-  duration: z.int().describe('seconds until the token ends'),
-  hashalg: z.literal('sha256').describe('of Hawk'),
-  hashed_fxa_uid: z.string().length(32).describe('names the user in figures, and nowhere else'),
-  node_type: z.string().nullable().describe('which program the node runs, where that is known'),
+  id: z.string().describe('the token, used as the Hawk id in requests to the storage node'),
+  key: z.string().describe('the Hawk key, used as a string without decoding'),
+  uid: z.int().describe("the user's numeric id on the storage node"),
+  api_endpoint: z.string().describe("the URL of the user's storage"),
+  duration: z.int().describe('seconds until the token expires'),
+  hashalg: z.literal('sha256').describe('the Hawk hash algorithm'),
+  hashed_fxa_uid: z.string().length(32).describe('a pseudonymous user id, used only in metrics'),
+  node_type: z.string().nullable().describe("the storage node's software, if known"),
 });
 export type TokenAnswer = z.infer<typeof tokenAnswer>;

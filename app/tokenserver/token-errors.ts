@@ -1,4 +1,4 @@
-/** Every error that a client of the token server can be sent: clients depend on the words, so none of them ever changes. */
+/** The table of token server errors. Clients match these strings, so never change them. */
 
 import type { Refusal } from '../assignments/decide-user.ts';
 
@@ -106,7 +106,7 @@ export const TOKEN_ERRORS = {
     name: '',
     description: 'Method Not Allowed',
   },
-  /** No node has room for another user. */
+  /** No node has capacity for another user. */
   NO_CAPACITY: { ...serverError, statusCode: 503 },
   UNAVAILABLE: { ...serverError, statusCode: 503 },
   INTERNAL: { ...serverError, statusCode: 500 },
@@ -117,11 +117,11 @@ export type TokenErrorCode = keyof typeof TOKEN_ERRORS;
 export class TokenRefused extends Error {
   override readonly name = 'TokenRefused';
   readonly code: TokenErrorCode;
-  /** Members that replace those of the error's row, if the answer names what was requested. */
+  /** Overrides for the table's fields, for responses that echo part of the request. */
   readonly changes: Partial<Pick<TokenErrorRow, 'name' | 'description'>>;
-  /** Further members of the answer. */
+  /** Additional response fields. */
   readonly extras: Readonly<Record<string, unknown>>;
-  /** The reason for the operator's log: more detailed than the answer to the client, and without any text that the client sent. */
+  /** A more detailed reason for the log. Never contains client input. */
   readonly reason: string | undefined;
   constructor(code: TokenErrorCode, { changes = {}, extras = {}, reason, ...options }: TokenRefusedOptions = {}) {
     super(TOKEN_ERRORS[code].description, options);
@@ -134,7 +134,7 @@ export class TokenRefused extends Error {
 
 type TokenRefusedOptions = ErrorOptions & Partial<Pick<TokenRefused, 'changes' | 'extras' | 'reason'>>;
 
-/** The error for each refusal of a genuine proof. */
+/** Maps each reason for rejecting an authenticated user to an error code. */
 const OF_REFUSALS: Readonly<Record<Refusal, TokenErrorCode>> = {
   'new-users-disabled': 'NEW_USERS_DISABLED',
   'keys-newer-than-generation': 'INVALID_KEYS_CHANGED_AT',
@@ -151,7 +151,7 @@ export function refusedUser(refusal: Refusal): TokenRefused {
   return new TokenRefused(OF_REFUSALS[refusal], { reason: refusal });
 }
 
-/** The body of an error's answer. */
+/** Builds the body of an error response. */
 export function tokenErrorBody({ code, changes, extras }: TokenRefused): Readonly<Record<string, unknown>> {
   const { status, location, name, description } = { ...TOKEN_ERRORS[code], ...changes };
   return { status, errors: [{ location, name, description }], ...extras };

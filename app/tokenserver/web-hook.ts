@@ -1,4 +1,4 @@
-/** Account events that an OAuth server sends to its clients: signed, by web hook. */
+/** The webhook that receives signed account events from an OAuth server. */
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { jwtVerify } from 'jose';
@@ -22,7 +22,7 @@ const eventToken = z.object({
 
 interface WebHookOptions {
   readonly oauthUrl: string;
-  /** The URL of this service for clients. */
+  /** This service's public URL. */
   readonly publicUrl: string;
   /** The URL of the accounts service, which is the issuer of its signed events. */
   readonly issuer: string;
@@ -32,7 +32,10 @@ interface WebHookOptions {
   readonly writer: Pick<AssignmentWriter, 'applyAccountEvent'>;
 }
 
-/** POST /1.0/webhooks/fxa/events with a Security Event Token. 200 for every genuine one, even if its event is unknown. @see RFC 8417 */
+/**
+ * Registers POST /1.0/webhooks/fxa/events. Returns 200 for any authentic Security Event Token, even with an unknown
+ * event. @see RFC 8417
+ */
 export function registerWebHook(app: FastifyInstance, options: WebHookOptions): void {
   const { oauthUrl, publicUrl, issuer, audience, usersHost, writer } = options;
   const keys = createPublishedKeys(oauthUrl);
@@ -57,7 +60,7 @@ export function registerWebHook(app: FastifyInstance, options: WebHookOptions): 
     return {};
   };
   app.register(async (own) => {
-    // The event is in the token; the body is ignored, and read only so that its limit applies.
+    // The event is in the token. The body is read only to enforce the size limit.
     own.removeAllContentTypeParsers();
     own.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, _body, done) => done(null, undefined));
     for (const root of rootAndPrefix(publicUrl)) own.post(`${root}/1.0/webhooks/fxa/events`, apply);

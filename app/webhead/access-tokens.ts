@@ -1,4 +1,7 @@
-/** Verifies access tokens that this service issued: their signature, and that the session or refresh token behind them has not ended. */
+/**
+ * Verifies this service's access tokens: checks the signature, and that the issuing session or refresh token is still
+ * valid.
+ */
 
 import { createLocalJWKSet, errors, type JWTVerifyGetKey, jwtVerify } from 'jose';
 import * as z from 'zod';
@@ -9,7 +12,7 @@ import { liveCredential } from '../storage/live-tokens.ts';
 import type { AccountReader, Requester } from '../storage/ports.ts';
 import type { AccountRecord } from '../storage/records.ts';
 
-/** The rights of an access token, while its session is valid. */
+/** The account, client and scopes of a valid access token. */
 export interface GrantedAccess {
   readonly account: AccountRecord;
   readonly clientId: string;
@@ -17,9 +20,9 @@ export interface GrantedAccess {
 }
 
 export interface AccessTokens {
-  /** @returns undefined for a token that is not ours, has expired, or whose session has ended */
+  /** @returns undefined if the token is invalid or expired, or its session is no longer valid */
   granted(token: string, requester: Requester): Promise<GrantedAccess | undefined>;
-  /** The access token of a request. @throws a service error: 110 */
+  /** Verifies the access token in a request's Authorization header. @throws ServiceError with errno 110 */
   ofRequest(request: Requester & { readonly authorization: string | undefined }): Promise<GrantedAccess>;
 }
 
@@ -37,7 +40,7 @@ const BEARER = /^Bearer +([\w.-]+)$/i;
 
 const ownPayload = z.object({ sub: z.string(), client_id: z.string(), scope: z.string(), sid: z.string() });
 
-/** Whether a request has an OAuth access token: unlike other tokens in this header, those contain dots. */
+/** Whether the header holds an OAuth access token. These are JWTs, the only bearer tokens that contain dots. */
 export function hasAccessToken(authorization: string | undefined): boolean {
   return BEARER.exec(authorization ?? '')?.[1]?.includes('.') === true;
 }
@@ -92,11 +95,12 @@ async function unlessJoseRefuses<Value>(verifying: Promise<Value>): Promise<Valu
 }
 
 /**
- * The keys of access tokens, for services that verify them.
- * @throws KeysignerUnavailable when there are none: an empty list would have valid tokens refused for good.
+ * Builds the JWKS for verifying access tokens.
+ * @throws KeysignerUnavailable if there are no keys, because an empty set would make other services reject valid tokens
+ * permanently.
  * @see RFC 7517
  */
 export function jsonWebKeySet({ tokenKeys }: PublishedKeys) {
-  if (tokenKeys.length === 0) throw new KeysignerUnavailable('the keysigner returned no keys of access tokens');
+  if (tokenKeys.length === 0) throw new KeysignerUnavailable('the keysigner returned no access token keys');
   return { keys: tokenKeys.map(({ kid, n, e }) => ({ kty: 'RSA', alg: 'RS256', use: 'sig', kid, n, e })) };
 }

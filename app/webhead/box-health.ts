@@ -9,7 +9,7 @@ import { errorBody } from './error-answers.ts';
 
 /** All callers within this time share one request to the box. */
 const CACHE_MS = 1000;
-/** More than the box takes for a check that hangs. */
+/** Longer than the box's own timeout for a check. */
 const WAIT_MS_MAX = 4500;
 const RETRY_AFTER_SECONDS = 30;
 

@@ -1,4 +1,7 @@
-/** Push messages to devices about their account, sent in the background: a request never waits for them. */
+/**
+ * Sends push notifications about account changes to devices. They are sent in the background and never delay a
+ * response.
+ */
 
 import { liveCredential } from '../storage/live-tokens.ts';
 import type { AccountRecord, DeviceRecord } from '../storage/records.ts';
@@ -6,7 +9,10 @@ import type { WebheadService } from './service.ts';
 
 const HOUR_SECONDS = 3600;
 
-/** How long a push service stores a notice for a device that is offline. Devices learn later of a new one by themselves. */
+/**
+ * How long the push service holds a notification for an offline device. Devices discover new devices by themselves
+ * later.
+ */
 const TTL_SECONDS = {
   device_connected: 0,
   device_disconnected: 5 * HOUR_SECONDS,
@@ -18,11 +24,11 @@ const TTL_SECONDS = {
 interface DeviceNotice {
   readonly event: keyof typeof TTL_SECONDS;
   readonly data?: Readonly<Record<string, string>>;
-  /** The stored id of the session that caused the change: its device is not notified. */
+  /** The stored id of the session that caused the change. Its device is not notified. */
   readonly by?: string | undefined;
 }
 
-/** The devices whose sessions are of the account's generation. */
+/** Returns the account's devices whose sessions are still valid. */
 export async function liveDevices(
   { reader, now, sessionIdleMs }: WebheadService,
   account: AccountRecord,
@@ -36,12 +42,15 @@ export async function liveDevices(
     .map(({ device, session }) => ({ device, lastAccessAt: session.lastAccessAt }));
 }
 
-/** The devices to notify. To be read before a write that ends devices, and not awaited; when devices cannot be read, the list is empty. */
+/**
+ * Returns the devices to notify, or an empty list if the read fails. Call this before a write that removes devices,
+ * without awaiting it.
+ */
 export async function devicesToNotify(
   service: WebheadService,
   account: AccountRecord,
 ): Promise<readonly DeviceRecord[]> {
-  // Anybody can create accounts with other people's addresses, and many devices with push URLs at other people's servers.
+  // Skip unverified accounts: anyone can create them and register many push URLs that point at third-party servers.
   if (!account.verified) return [];
   try {
     return (await liveDevices(service, account)).map(({ device }) => device);
@@ -65,7 +74,10 @@ export function notifyDevices(
   );
 }
 
-/** Notifies every device of the account, the disconnected one included: that is how it learns of it. A session without a device notifies nobody. */
+/**
+ * Notifies the account's devices of a disconnect, including the disconnected device, which has no other way to find
+ * out. Sends nothing for a session without a device.
+ */
 export function notifyDisconnected(
   service: WebheadService,
   devices: Promise<readonly DeviceRecord[]>,

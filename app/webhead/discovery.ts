@@ -1,4 +1,4 @@
-/** Documents with which clients find all other URLs, from the public URL alone. */
+/** Discovery documents, which let clients find every endpoint from the public URL. */
 
 import type { FastifyInstance } from 'fastify';
 import { NO_TOKEN_SERVER_PATH } from '../platform/no-token-server.ts';
@@ -7,7 +7,10 @@ import type { WebheadService } from './service.ts';
 
 const DOCUMENT_CACHE = 'max-age=60, public';
 
-/** Paths below the public URL, which clients are configured with, and at the root of its host, where other programs look. */
+/**
+ * Serves the documents both under the public URL, which clients are configured with, and at the host root, where other
+ * software expects them.
+ */
 export function registerDiscovery(
   app: FastifyInstance,
   { publicUrl, tokensUrl }: Pick<WebheadService, 'publicUrl' | 'tokensUrl'>,
@@ -25,8 +28,8 @@ export function registerDiscovery(
 }
 
 /**
- * The configuration that Firefox reads. Clients append the version of the API to each URL. Telephones begin no sign-in unless all are text: without
- * a token server, they get a URL that nothing answers, rather than that of another service.
+ * The configuration that Firefox reads. Clients append the API version to each URL. Mobile clients refuse to sign in
+ * unless every value is a string, so without a token server they get a placeholder URL instead of another service's.
  */
 function clientConfiguration(publicUrl: string, tokensUrl: string | undefined) {
   return {
@@ -37,7 +40,10 @@ function clientConfiguration(publicUrl: string, tokensUrl: string | undefined) {
   };
 }
 
-/** @see OpenID Connect Discovery 1.0, 3; RFC 8414. There are no id tokens: the profile says who a user is. */
+/**
+ * @see OpenID Connect Discovery 1.0, 3; RFC 8414. ID tokens are not issued, so clients identify the user through the
+ * profile endpoint.
+ */
 function openIdConfiguration(publicUrl: string) {
   return {
     issuer: publicUrl,

@@ -1,4 +1,4 @@
-/** Converts any error into the error bodies that clients know. */
+/** Maps thrown errors to the accounts API's error responses. */
 
 import { STATUS_CODES } from 'node:http';
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
@@ -11,18 +11,18 @@ import { StretcherBusy } from './stretcher/client.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** The error number of the answer, for the log. */
+    /** The response's errno, for logging. */
     errno?: number | undefined;
   }
 }
 
-/** A page on what the errors mean, for authors of clients. */
+/** The error reference for client developers. */
 const INFO_URL = 'https://github.com/mozilla/fxa-auth-server/blob/master/docs/api.md#response-format';
 const RETRY_AFTER_SECONDS = 30;
-/** Seconds after which a busy service is probably free. */
+/** Overload usually clears faster than an outage. */
 const RETRY_AFTER_BUSY_SECONDS = 5;
 
-/** The body of an error's answer. */
+/** Builds the body of an error response. */
 export function errorBody({
   statusCode,
   errno,
@@ -34,13 +34,13 @@ export function errorBody({
   return { code: statusCode, errno, error, message, info: INFO_URL, ...extras };
 }
 
-/** Answers every error of a webhead's routes, and every unknown path. */
+/** Registers the error and not-found handlers. */
 export function answerErrors(app: FastifyInstance, log: Log): void {
   app.setErrorHandler((error, request, reply) => answerError(error, { request, reply, log }));
   app.setNotFoundHandler((request, reply) => answerError(serviceError('NOT_FOUND'), { request, reply, log }));
 }
 
-/** Answers one error. An unexpected one is logged with its cause, and answered without details. */
+/** Logs an error and sends its response. The details of an unexpected error are only logged. */
 export function answerError(
   thrown: unknown,
   { request, reply, log }: { request: FastifyRequest; reply: FastifyReply; log: Log },
@@ -49,16 +49,17 @@ export function answerError(
   request.errno = error.errno;
   figures.count(`errno.${error.errno}`);
   if (error.statusCode >= 500) {
-    // Under a flood of logins, or without a store, this is the usual answer: a stack trace for each would cost more than the refusal.
+    // These errors are frequent during a login flood or store outage, and a stack trace would cost more than the
+    // response.
     const isPlain =
       thrown instanceof StretcherBusy || (thrown instanceof StoreUnavailable && thrown.cause === undefined);
     const cause = isPlain ? { reason: thrown.message } : { err: thrown };
     const line = { ...cause, errno: error.errno, method: request.method, route: request.routeOptions.url };
-    if (error.statusCode === 503) log.warn(line, 'answered that a part of the service is unavailable');
-    else log.error(line, 'a request failed by an unknown error');
+    if (error.statusCode === 503) log.warn(line, 'returned 503: a dependency is unavailable');
+    else log.error(line, 'a request failed with an unexpected error');
   } else if (!hasOwnLogLine(request)) {
     const { statusCode, errno, code } = error;
-    // The route, not the URL: URLs contain codes.
+    // Log the route rather than the URL, which may contain a secret code.
     log.info({ statusCode, errno, code, method: request.method, route: request.routeOptions.url }, 'refused a request');
   }
   const { retryAfter } = error.extras;
@@ -82,7 +83,7 @@ function asServiceError(thrown: unknown): ServiceError {
   if (code === 'JSON_TOO_DEEP') return serviceError('INVALID_JSON', { message: (thrown as Error).message });
   if (statusCode === 413) return serviceError('REQUEST_TOO_LARGE');
   if (statusCode === 415) return serviceError('UNSUPPORTED_MEDIA_TYPE');
-  // For example a path that cannot be decoded, a parameter that is too long, or a body shorter than announced: the client's mistakes.
+  // Client errors raised by Fastify, such as an undecodable path, an overlong parameter or a truncated body.
   if (statusCode !== undefined && statusCode >= 400 && statusCode < 500)
     return serviceError('MALFORMED_REQUEST', { cause: thrown });
   return serviceError('UNSPECIFIED', { cause: thrown });

@@ -1,10 +1,9 @@
-/** Response headers of every answer, and answers to CORS preflight requests. */
+/** Adds common headers to every response and handles CORS preflight requests. */
 
 import type { FastifyInstance } from 'fastify';
 
 const PREFLIGHT_SECONDS = '86400';
 
-/** Headers that are the same in every answer. */
 const CONSTANT_HEADERS = {
   'strict-transport-security': 'max-age=15552000; includeSubdomains',
   'x-frame-options': 'DENY',
@@ -23,7 +22,7 @@ const CORS_HEADERS = {
   'access-control-max-age': PREFLIGHT_SECONDS,
 } as const;
 
-/** The headers of an answer that is sent now: clients compute their clock's error from `timestamp`, in whole seconds. */
+/** Builds the headers for one response. Clients compute their clock skew from `timestamp`, in whole seconds. */
 export function commonHeaders(corsOrigin: string, now: number): Record<string, string> {
   return {
     ...CONSTANT_HEADERS,
@@ -38,7 +37,7 @@ function timestampOf(now: number): string {
   return String(Math.floor(now / 1000));
 }
 
-/** Sets the headers as soon as a request arrives, so that no answer lacks them. */
+/** Sets the headers in `onRequest`, so that error responses have them too. */
 export function registerHeaders(
   app: FastifyInstance,
   { corsOrigin, now }: { corsOrigin: string; now: () => number },

@@ -9,7 +9,7 @@ import type { WebheadService } from './service.ts';
 const DOCUMENT_CACHE = 'max-age=10, must-revalidate, public';
 const DOCUMENT_POLICY = "default-src 'none'; frame-ancestors 'none'";
 
-/** Old relying services fetch these two; browsers have replaced their dialogs. */
+/** Placeholders that old relying services still fetch. Browsers now use their own sign-in dialogs. */
 const PROVISIONING_PAGES = { 'sign_in.html': 'Sign in', 'provision.html': 'Provisioning' } as const;
 
 export function registerLegacyRoutes(app: FastifyInstance, { keysigner, contentUrl, publicUrl }: WebheadService): void {

@@ -1,4 +1,7 @@
-/** The webhead's part of the abuse limits: it asks the dbwriter, remembers only blocks, and allows requests when no dbwriter answers. */
+/**
+ * The webhead's rate limit client. It checks limits with the dbwriter, caches only blocks, and fails open if the
+ * dbwriter is unavailable.
+ */
 
 import { LRUCache } from 'lru-cache';
 import { normalizeEmail } from '../accounts/email-address.ts';
@@ -10,7 +13,7 @@ import type { AccountWriter } from '../storage/commands/table.ts';
 import { StoreUnavailable } from '../storage/errors.ts';
 
 const BLOCKS_MAX = 10_000;
-/** Otherwise an unavailable store would fill the log. */
+/** Throttles logging so that a store outage does not flood the log. */
 const LOG_EVERY_MS = 10_000;
 
 interface LimitedRequest {
@@ -20,9 +23,9 @@ interface LimitedRequest {
 }
 
 export interface Limiter {
-  /** Resolves when the request may go on. @throws a service error 114 with retryAfter */
+  /** Resolves if the request is allowed. @throws ServiceError with errno 114 and retryAfter */
   check(request: LimitedRequest): Promise<void>;
-  /** Undefined also when limits are disabled. */
+  /** Maps a client address to its site. Returns undefined if the address is exempt or limits are disabled. */
   readonly siteOf: SiteOf;
 }
 
@@ -49,7 +52,7 @@ export function createLimiter({
     } catch (error) {
       if (!(error instanceof StoreUnavailable)) throw error;
       if (mayLog())
-        log.error({ err: error, action: request.action }, 'abuse limits cannot be checked: requests are allowed');
+        log.error({ err: error, action: request.action }, 'rate limits cannot be checked: allowing requests');
       return { outcome: 'allowed' } as const;
     }
   };
@@ -63,7 +66,7 @@ export function createLimiter({
       if (until > now()) throw tooMany(Math.ceil((until - now()) / 1000));
       const asked = await ask(request);
       if (asked.outcome === 'allowed') return;
-      // A block of an address on an e-mail ends early when the owner resets the password, maybe through another process.
+      // Do not cache `address-and-email` blocks. A password reset lifts them early, possibly through another process.
       if (asked.scope !== 'address-and-email')
         blockedUntil.set(keys[asked.scope], now() + 1000 * asked.retryAfterSeconds);
       throw tooMany(asked.retryAfterSeconds);
@@ -71,7 +74,7 @@ export function createLimiter({
   };
 }
 
-/** The parts of a request that a block may apply to, by the scope of the block. */
+/** Returns the request's cache key for each block scope. */
 function keysOf({ action, clientAddress, email = '' }: LimitedRequest): Readonly<Record<'address' | 'email', string>> {
   return { address: `${action} address ${clientAddress}`, email: `${action} email ${normalizeEmail(email)}` };
 }

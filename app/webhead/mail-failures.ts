@@ -1,18 +1,21 @@
-/** Reports to clients that a requested mail could not be sent, for example because the address is wrong. */
+/** Reports email delivery failures to clients, for example after a mistyped address. */
 
 import * as z from 'zod';
 import { StoreUnavailable } from '../storage/errors.ts';
 import type { WebheadService } from './service.ts';
 
-/** Member of answers that say whether a mail could be sent. */
+/** The response field that reports a delivery failure. */
 export const mailFailedAt = {
   mailFailedAt: z
     .int()
     .optional()
-    .describe('When the mail with the code was last tried in vain, in ms; it is tried again.'),
+    .describe('When sending the email with the code last failed, in ms. It will be retried.'),
 };
 
-/** Whether the account's newest mail of a kind could be sent. If the store does not answer, the answer lacks this member. */
+/**
+ * Returns the failure time of the account's latest email of this kind, if any. Omits the field if the store is
+ * unavailable.
+ */
 export async function mailFailure(
   { reader }: Pick<WebheadService, 'reader'>,
   mail: { readonly uid: string; readonly kind: 'verify-email' | 'reset-password' | 'unlock-account' },

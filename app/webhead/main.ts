@@ -1,18 +1,18 @@
-/** The process of a webhead: the primary, and each worker that it forks. */
+/** Entry point of the webhead, for both the cluster primary and its workers. */
 
 import cluster from 'node:cluster';
 import { fileURLToPath } from 'node:url';
 import { runService } from '../platform/lifecycle.ts';
 
 const name = cluster.isPrimary ? 'webhead-primary' : 'webhead';
-/** Beside this file, both in the sources and in a release. */
+/** The password hashing program, relative to this file in the source tree or in a release. */
 const STRETCHER_PROGRAM = import.meta.url.endsWith('.ts') ? './stretcher/main.ts' : './stretcher.js';
 
 await runService({
   name,
   logLevel: process.env['WEBHEAD_LOG_LEVEL'],
   start: async (context) => {
-    // Loaded separately: the primary does not need the server's code, nor a worker the primary's.
+    // Dynamic imports keep the primary and the workers from loading each other's code.
     if (!cluster.isPrimary) {
       const { startWorker } = await import('./worker.ts');
       return startWorker(context);

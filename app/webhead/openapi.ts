@@ -1,4 +1,4 @@
-/** The API document, generated from the schemas with which the routes validate. */
+/** Generates the accounts API's OpenAPI document from the routes' validation schemas. */
 
 import * as z from 'zod';
 import { SERVICE_ERRORS, type ServiceErrorCode } from '../accounts/service-errors.ts';
@@ -20,7 +20,10 @@ const IS_SIGNED: readonly ServiceErrorCode[] = [
 const HAS_ACCESS_TOKEN: readonly ServiceErrorCode[] = ['INVALID_TOKEN'];
 const HAS_SIGNED_PAYLOAD: readonly ServiceErrorCode[] = ['MISSING_PAYLOAD_AUTHENTICATION', 'INVALID_PAYLOAD_HASH'];
 
-/** Every error that a route can answer: its own, and those of all routes of its kind. */
+/**
+ * Lists every error that a route can return: its declared errors plus the generic ones for its input and
+ * authentication.
+ */
 export function errorsOf({
   errors,
   authentication,
@@ -55,7 +58,7 @@ export function openApiDocument(routes: readonly Route[]): Json {
       title: 'Accounts API',
       version: 'v1',
       description:
-        'Sign-up, login, keys, devices and BrowserID certificates. Times in answers are seconds unless a member says otherwise.',
+        'Sign-up, login, keys, devices and BrowserID certificates. Times in responses are in seconds unless a field states otherwise.',
       license: { name: 'MPL-2.0', identifier: 'MPL-2.0' },
     },
     paths: Object.fromEntries(Object.entries(paths).sort(([left], [right]) => (left < right ? -1 : 1))),
@@ -75,7 +78,7 @@ function operation(route: Route): Json {
     ...(query === undefined ? {} : { parameters: queryParameters(query) }),
     ...(body === undefined ? {} : { requestBody: { required: true, content: jsonContent(jsonSchema(body, 'input')) } }),
     responses: {
-      200: { description: 'Done.', content: jsonContent(jsonSchema(answer, 'output')) },
+      200: { description: 'Success.', content: jsonContent(jsonSchema(answer, 'output')) },
       ...errorResponses(route),
     },
   };
@@ -86,14 +89,14 @@ const SECURITY_SCHEMES = {
     type: 'http',
     scheme: 'hawk',
     description:
-      'Hawk with SHA-256. The id is the hex of the first 32 bytes that a token derives to, the key the next 32. Host and port are those of the public URL.',
+      'Hawk with SHA-256. The id is the first 32 bytes derived from the token, in hex, and the key is the next 32. Sign with the host and port of the public URL.',
   },
   tokenId: {
     type: 'http',
     scheme: 'bearer',
     bearerFormat: 'PREFIX_ID',
     description:
-      'The same id without a signature, behind the prefix of its kind: fxs of a session token, fxk key fetch, fxpc password change, fxpf password forgot, fxar account reset. Refused where the service is set to strict clocks.',
+      'The Hawk id without a signature, prefixed by token kind: fxs (session), fxk (key fetch), fxpc (password change), fxpf (password forgot) or fxar (account reset). Rejected if the service enforces strict Hawk.',
   },
   refreshToken: {
     type: 'http',
@@ -171,8 +174,8 @@ function errorSchema(): Json {
       error: { type: 'string' },
       message: { type: 'string' },
       info: { type: 'string' },
-      email: { type: 'string', description: 'The address as the account has it, where that helps.' },
-      retryAfter: { type: 'integer', description: 'Seconds to wait; also in the header.' },
+      email: { type: 'string', description: 'The stored spelling of the email address, if relevant.' },
+      retryAfter: { type: 'integer', description: 'Seconds to wait. Also sent as the Retry-After header.' },
       serverTime: { type: 'integer', description: 'Seconds since the epoch.' },
       tries: { type: 'integer' },
       ttl: { type: 'integer' },

@@ -1,4 +1,4 @@
-/** Uses a client's password as evidence: finds its account, stretches the password, and reports refusals in their usual order. */
+/** Password authentication for routes: looks up the account, hashes the password and maps failures to API errors. */
 
 import { normalizeEmail } from '../accounts/email-address.ts';
 import { serviceError } from '../accounts/service-errors.ts';
@@ -16,13 +16,13 @@ const TOO_MANY_HASHES_SECONDS = 10;
 interface PasswordClaim {
   readonly email: string;
   readonly authPW: string;
-  /** The address as the user typed it, when the client sends it: it must belong to the same account. */
+  /** The address as the user typed it, if the client sends it. Must belong to the same account. */
   readonly typedEmail?: string | undefined;
   readonly signal: AbortSignal;
   readonly requester: Requester;
 }
 
-/** The salt and the version that a password is stretched with. */
+/** The salt and hashing scheme of a password. */
 type Stretching = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
 
 type PasswordRefusal =
@@ -34,7 +34,7 @@ type PasswordRefusal =
 type Attempt<Ended extends { outcome: string }> = (
   evidence: {
     uid: string;
-    /** The normalized address: the key of the account. */
+    /** The normalized address, which is the account's primary key. */
     email: string;
     typedEmail: string;
     password: StretchedPassword;
@@ -42,7 +42,10 @@ type Attempt<Ended extends { outcome: string }> = (
   account: AccountRecord,
 ) => Promise<Ended | PasswordRefusal>;
 
-/** What `withPassword` may answer on every route; those that limit guesses or take a second address name these errors themselves. */
+/**
+ * Errors that `withPassword` can throw on any route. Routes that limit guesses or accept a second address declare those
+ * errors separately.
+ */
 export const PASSWORD_ERRORS = [
   'UNKNOWN_ACCOUNT',
   'INCORRECT_PASSWORD',
@@ -52,8 +55,9 @@ export const PASSWORD_ERRORS = [
 ] as const;
 
 /**
- * Runs a command with a client's stretched password as evidence.
- * @throws a service error: 102, 142, 121, 126, 120 or 103, in the order in which clients know them; 114 after too many guesses
+ * Hashes the client's password and runs a dbwriter command that verifies it.
+ * @throws ServiceError with errno 102, 142, 121, 126, 120 or 103, in the order that clients expect, or 114 after too
+ * many guesses
  */
 export async function withPassword<Ended extends { outcome: string }>(
   service: WebheadService,
@@ -64,8 +68,8 @@ export async function withPassword<Ended extends { outcome: string }>(
   const account = await findAccount(service, claim);
   const { uid, normalizedEmail: email } = account;
   let { authSalt, verifierVersion }: Stretching = account;
-  // The salt may be renewed while the password is stretched with the old one: one more try with the new one is enough. The refusal contains
-  // the new salt, since an outdated reader would return the old one again.
+  // The salt can change during hashing, so retry once. Take the new salt from the rejection, because a stale replica
+  // would return the old one.
   for (const last of [false, true]) {
     refuseForcedReset(authSalt, account);
     const password = await stretch(service, { authPW, authSalt, verifierVersion, signal, requester });
@@ -74,7 +78,7 @@ export async function withPassword<Ended extends { outcome: string }>(
     if (ended.outcome !== 'password-moved' || last) throw refusalError(ended, { claim, account });
     ({ authSalt, verifierVersion } = ended);
   }
-  throw new RangeError('the loop above ends by itself');
+  throw new RangeError('unreachable: the last attempt returns or throws');
 }
 
 async function findAccount(
@@ -82,7 +86,7 @@ async function findAccount(
   { email, typedEmail = email, requester }: PasswordClaim,
 ): Promise<AccountRecord> {
   const isSame = normalizeEmail(typedEmail) === normalizeEmail(email);
-  // A client that follows a hint to another spelling still means the account of the typed one.
+  // A client that follows a spelling hint still means the account of the address that the user typed.
   const account = await accountOfAddress(reader, isSame ? typedEmail : email, requester);
   if (account === undefined) throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
   if (!isSame) throw serviceError('LOGIN_WITH_OTHER_EMAIL');
@@ -116,8 +120,8 @@ function refusalError(refusal: PasswordRefusal, { claim, account }: { claim: Pas
       return serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter: refusal.retryAfterSeconds } });
     case 'wrong-password':
     case 'password-moved': {
-      // The address is in the salt of the client's own derivation, so another spelling of it gives another password. A dbwriter of an older release
-      // only knows the account's own spelling.
+      // The client salts with the email address, so a different spelling gives a different authPW. An older dbwriter
+      // sends no hint, so fall back to the stored spelling.
       const own = account.email === claim.email ? null : account.email;
       const { spelling = own } = refusal.outcome === 'wrong-password' ? refusal : {};
       return spelling === null
@@ -135,7 +139,7 @@ interface NewPassword extends Pick<PasswordClaim, 'authPW' | 'signal' | 'request
   readonly replaced?: AccountRecord | undefined;
 }
 
-/** Stretches a new password with a new salt. @throws a service error 114 */
+/** Hashes a new password with a new salt. @throws ServiceError with errno 114 */
 export function stretchNewPassword(
   service: WebheadService,
   { replaced, ...password }: NewPassword,

@@ -6,7 +6,7 @@ import { parseHawkHeader } from '../platform/hawk/header.ts';
 import { verifyHawkPayload } from '../platform/hawk/mac.ts';
 
 /**
- * A missing hash is accepted, because old clients send none; routes that require one say so themselves. So is a hash without a body:
+ * A missing hash is accepted, because old clients send none; routes that require one check it themselves. A hash without a body is also accepted:
  * fxa-js-client sends one with every request.
  */
 export function verifyPayloadHashes(app: FastifyInstance): void {

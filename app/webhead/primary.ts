@@ -1,4 +1,7 @@
-/** The primary process of the webhead: it holds the port, restarts workers and the stretcher, and serves no requests itself. */
+/**
+ * The webhead's cluster primary. It owns the port and supervises the workers and the password hashing process, but
+ * serves no requests.
+ */
 
 import type { RunningService, ServiceContext } from '../platform/lifecycle.ts';
 import { logListening } from '../platform/lifecycle.ts';
@@ -27,7 +30,7 @@ export async function startPrimary(
       log.info({ port }, 'listening');
     },
   });
-  // A signal for operators: loads a new certificate or secret without losing a request.
+  // SIGHUP triggers a rolling restart, which loads a new certificate or secret without dropping requests.
   process.on('SIGHUP', () => void workers.rollWorkers());
   return {
     stop: async () => {

@@ -1,4 +1,4 @@
-/** Warns operators when requests seem to come through more or fewer proxies than the settings say. */
+/** Logs a warning when X-Forwarded-For suggests that the configured number of proxies is wrong. */
 
 import { isIP } from 'node:net';
 import type { FastifyInstance } from 'fastify';
@@ -6,19 +6,19 @@ import { isPrivateAddress } from '../platform/addresses.ts';
 import { createLogPace, type Log } from '../platform/log.ts';
 import { forwardedAddresses } from './request-context.ts';
 
-/** A single client can write anything into the header, but hardly all of so many requests in a row are such. */
+/** A client can forge the header, so warn only after this many consecutive mismatches. */
 const REQUESTS_IN_A_ROW = 10;
 const LOG_EVERY_MS = 3_600_000;
 
 interface ProxyWatchOptions {
-  /** How many entries of X-Forwarded-For proxies of ours are taken to have added. */
+  /** The configured number of trusted proxies. */
   readonly proxies: number;
   readonly log: Log;
   /** ms since the epoch */
   readonly now: () => number;
 }
 
-/** Watches all requests but health checks, which come from inside. */
+/** Checks every request except health checks, which bypass the proxies. */
 export function watchProxies(app: FastifyInstance, options: ProxyWatchOptions): void {
   const look = createProxyWatch(options);
   app.addHook('onRequest', (request, _reply, done) => {
@@ -27,7 +27,7 @@ export function watchProxies(app: FastifyInstance, options: ProxyWatchOptions): 
   });
 }
 
-/** @returns a function to be called with the header of each request */
+/** @returns a function to call with each request's X-Forwarded-For header */
 export function createProxyWatch({ proxies, log, now }: ProxyWatchOptions): (forwardedFor: unknown) => void {
   let inARow = 0;
   let before = proxies;
@@ -42,11 +42,14 @@ export function createProxyWatch({ proxies, log, now }: ProxyWatchOptions): (for
 }
 
 const TOO_MANY =
-  'requests look as if more proxies stood in front than the settings say (--proxies): limits then count all clients behind one of them as one, and shut them out together';
+  'requests appear to pass through more proxies than configured (--proxies): all clients behind a proxy will share one rate limit and be blocked together';
 const TOO_FEW =
-  'requests lack X-Forwarded-For, or entries of it: fewer proxies stand in front than the settings say (--proxies), or one of them does not add the address that it is called from';
+  'requests lack X-Forwarded-For or some of its entries: there are fewer proxies than configured (--proxies), or a proxy does not append the client address';
 
-/** The number of proxies by the entries. Private addresses further out are not counted: a proxy in the client's own network adds these. */
+/**
+ * Infers the number of proxies from the header. Leading private addresses are ignored, because proxies in the client's
+ * network add them.
+ */
 function proxiesSeen(addresses: readonly string[], proxies: number): number {
   if (addresses.length <= proxies) return addresses.length;
   const furtherOut = addresses.slice(0, addresses.length - proxies);

@@ -1,4 +1,4 @@
-/** Sends messages to devices through the push services that they name: in the background, in limited number, and only through the guarded agent. */
+/** Sends Web Push messages to devices in the background, with concurrency limits and through the SSRF-guarded agent. */
 
 import { type Dispatcher, request } from 'undici';
 import { figures } from '../platform/figures.ts';
@@ -7,18 +7,23 @@ import { createRateLimit } from '../platform/rate-limit.ts';
 import { createWorkQueue, QueueFull, type WorkQueue } from '../platform/work-queue.ts';
 import type { DeviceRecord } from '../storage/records.ts';
 
-/** Messages that are being sent or waiting, of all accounts. */
+/** Active and queued messages across all accounts. */
 const IN_FLIGHT_MAX = 512;
-/** For one account: its devices may name push services that never answer, and must not block other accounts. */
+/** A per-account limit, so that devices with unresponsive push endpoints cannot block other accounts. */
 const ACCOUNT_IN_FLIGHT_MAX = 64;
 /** Applies once half of all slots are taken, so that a few busy accounts cannot take the other half. */
 const ACCOUNT_IN_FLIGHT_WHEN_BUSY_MAX = 4;
-/** Accounts share the agent's few connections to a push service. One account uses at most this many; its other messages wait here. */
+/** Concurrent requests per account, because all accounts share a small connection pool. Further messages are queued. */
 const ACCOUNT_SENDING_MAX = 2;
 const WAIT_MS_MAX = 30_000;
-/** Of all accounts. Each account has one line a minute for each kind of failure; the metrics count every failure. */
+/**
+ * The overall log limit. Each account also logs at most once a minute per kind of failure. Metrics count every failure.
+ */
 const LOG_LINES_PER_MINUTE_MAX = 60;
-/** For the whole request: the agent's own limits are for each wait, and a push service may answer byte by byte. */
+/**
+ * A deadline for the whole request. The agent has only idle timeouts, which a push service could evade by trickling
+ * bytes.
+ */
 const DELIVERY_MS_MAX = 10_000;
 const TTL_SECONDS_DEFAULT = 0;
 const ACCOUNT_QUEUE = { runningMax: ACCOUNT_SENDING_MAX, waitingMax: ACCOUNT_IN_FLIGHT_MAX, waitMsMax: WAIT_MS_MAX };
@@ -31,13 +36,13 @@ interface PushOptions {
 }
 
 export interface Push {
-  /** Wakes devices without a message. */
+  /** Wakes devices with an empty push. */
   ping(devices: readonly DeviceRecord[]): void;
-  /** Sends a message to the devices that have registered keys to encrypt it with. */
+  /** Sends an encrypted message to each device that has registered push keys. */
   send(devices: readonly DeviceRecord[], message: { payload: string; ttlSeconds: number }): void;
 }
 
-/** Delivery is best effort: a failure is logged without the push URL, which identifies a person's browser. */
+/** Delivery is best effort. Failures are logged without the push URL, which identifies a user's browser. */
 export function createPush({ agent, log, now = Date.now }: PushOptions): Push {
   /** Accounts without messages in flight are removed. */
   const accounts = new Map<string, { readonly queue: WorkQueue; inFlight: number }>();
@@ -96,7 +101,7 @@ export function createPush({ agent, log, now = Date.now }: PushOptions): Push {
         const { pushCallback, pushPublicKey, pushAuthKey } = device;
         if (pushCallback === null || pushPublicKey === null || pushAuthKey === null) continue;
         deliver(device, async () => {
-          // Loaded with the first message: few processes ever send one.
+          // Imported lazily, because few processes ever send a message.
           const { default: webPush } = await import('web-push');
           const subscription = { endpoint: pushCallback, keys: { p256dh: pushPublicKey, auth: pushAuthKey } };
           const details = webPush.generateRequestDetails(subscription, payload, {
@@ -111,7 +116,7 @@ export function createPush({ agent, log, now = Date.now }: PushOptions): Push {
   };
 }
 
-/** @returns a function that counts a failure in the metrics, and says whether it may also be logged */
+/** @returns a function that counts a failure in the metrics and returns whether it may also be logged */
 function createFailureCounter(now: () => number): (kind: 'dropped' | 'refused' | 'failed', uid: string) => boolean {
   const ofAccount = createRateLimit({ burst: 1, perMinute: 1, keysMax: 1000, now });
   const ofAll = createRateLimit({
@@ -126,7 +131,7 @@ function createFailureCounter(now: () => number): (kind: 'dropped' | 'refused' |
   };
 }
 
-/** The kind of failure only: a message may quote the URL. */
+/** Returns only the error's name and code, because its message may contain the URL. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown';
   return 'code' in error && typeof error.code === 'string' ? `${error.name} ${error.code}` : error.name;

@@ -1,4 +1,4 @@
-/** The origin of a request: the client's address behind the load balancers, its program and its languages. */
+/** Extracts the client's IP address, User-Agent and Accept-Language from a request. */
 
 import type { FastifyRequest } from 'fastify';
 import { trimAcceptLanguage } from '../accounts/accept-language.ts';
@@ -9,16 +9,17 @@ const USER_AGENT_CHARACTERS_MAX = 255;
 const ADDRESS_CHARACTERS_MAX = 64;
 
 /**
- * The address of a client, as limits count it: for IPv6 the network.
- * @param addressDepth which entry of X-Forwarded-For, from the right, is the client's: those further left were written by the client itself
- * and prove nothing. If there are fewer, the first one is used. 0: there is no proxy, and the connection's own address is used.
+ * Returns the client address used for rate limiting. IPv6 addresses are reduced to their network prefix.
+ * @param addressDepth the client's position in X-Forwarded-For, counted from the right. Entries further left are
+ * client-supplied and untrusted. If the header is shorter, its first entry is used. With 0 there is no proxy, and the
+ * socket address is used.
  */
 export function clientAddress(request: FastifyRequest, addressDepth: number): string {
   const addresses = addressDepth === 0 ? [] : forwardedAddresses(request.headers['x-forwarded-for']);
   return clientNetwork(addresses.at(-addressDepth) ?? addresses[0] ?? request.ip).slice(0, ADDRESS_CHARACTERS_MAX);
 }
 
-/** The entries of an X-Forwarded-For, without the port that some proxies add, which differs for each connection. */
+/** Parses X-Forwarded-For, stripping the per-connection port that some proxies add. */
 export function forwardedAddresses(header: unknown): readonly string[] {
   if (header === undefined) return [];
   const addresses: string[] = [];

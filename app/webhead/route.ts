@@ -1,4 +1,6 @@
-/** A route as data: its input, answer and errors. Validation, types and the API document are derived from this. */
+/**
+ * Declarative route definitions. Validation, handler types and the OpenAPI document all derive from a route's schemas.
+ */
 
 import { createHash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
@@ -39,17 +41,20 @@ interface ByAuthentication {
 interface RouteRequest<Body, Query, Authentication extends RouteAuthentication> {
   readonly body: Body;
   readonly query: Query;
-  /** The valid token with which the request was made, and its account. */
+  /** The request's authenticated token and its account. */
   readonly live: ByAuthentication[Authentication];
-  /** The client's own evidence, for dbwriters, which do not trust the webhead's word. */
+  /** The client's credential, forwarded so that dbwriters can verify it without trusting the webhead. */
   readonly proof: HawkProof;
   readonly context: RequestContext;
   readonly headers: IncomingHttpHeaders;
   /** Sets a header of the response. */
   setHeader(name: string, value: string): void;
-  /** For routes that need this only in some cases. @throws a service error unless the payload's hash is under the MAC of a signed request */
+  /**
+   * Verifies the Hawk payload hash, for routes that need it only in some cases. @throws ServiceError if a signed
+   * request's hash is missing or wrong
+   */
   checkPayload(): void;
-  /** Makes a signal that aborts when the client disconnects before its response, so that costly work need not begin. */
+  /** Returns a signal that aborts if the client disconnects early, so that expensive work can be skipped. */
   disconnectSignal(): AbortSignal;
 }
 
@@ -60,29 +65,29 @@ interface RouteDefinition<
   Answer extends z.ZodType,
 > {
   readonly method: 'GET' | 'POST';
-  /** Below the public URL's own path. */
+  /** Relative to the public URL. */
   readonly path: string;
   readonly summary: string;
   readonly authentication: Authentication;
-  /** The payload's hash must be under the MAC of a signed request. */
+  /** Requires a valid payload hash on Hawk-signed requests. */
   readonly signedPayload?: boolean;
-  /** With `optionalSessionToken`: a request with a rejected token is handled as one without any. */
+  /** With `optionalSessionToken`, treats an invalid token as absent. */
   readonly ignoresInvalidToken?: boolean;
-  /** Also accepts bodies as forms, as OAuth requires. */
+  /** Also accepts form-encoded bodies, as OAuth requires. */
   readonly takesForms?: boolean;
-  /** Set if bodies may be larger than elsewhere. */
+  /** Overrides the default body size limit. */
   readonly bodyBytesMax?: number;
-  /** Answers 304 if the client already has the answer. */
+  /** Sets an ETag and returns 304 if it matches If-None-Match. */
   readonly hasEntityTag?: boolean;
   readonly body?: Body;
   readonly query?: Query;
   readonly answer: Answer;
-  /** Errors beside those of all routes of its kind. */
+  /** Route-specific errors, in addition to the generic ones. */
   readonly errors: readonly ServiceErrorCode[];
   handle(request: RouteRequest<z.infer<Body>, z.infer<Query>, Authentication>): Promise<z.input<Answer>>;
 }
 
-/** A route without its types, which only its definition needs. */
+/** A route with its type parameters erased. */
 export interface Route {
   readonly method: 'GET' | 'POST';
   readonly path: string;
@@ -100,27 +105,27 @@ export interface Route {
 interface RouteParts {
   readonly tokens: TokenAuthentication;
   readonly accessTokens: AccessTokens;
-  /** Path of the public URL, without a slash at its end. */
+  /** The path of the public URL, without a trailing slash. */
   readonly pathPrefix: string;
   readonly clientAddressDepth: number;
   readonly log: Log;
 }
 
-/** For requests without credentials: no dbwriter accepts it. */
+/** A placeholder for unauthenticated requests, which dbwriters always reject. */
 const NO_PROOF: HawkProof = { authorization: '', method: 'GET', path: '' };
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** The token with which the request was made. */
+    /** The authenticated token. */
     live?: unknown;
-    /** The evidence for that token. */
+    /** The credential to forward to dbwriters. */
     proof?: HawkProof;
-    /** The origin of the request, once authentication has needed it. */
+    /** The client context, cached during authentication. */
     client?: RequestContext;
   }
 }
 
-/** Defines a route: its handler gets input that its schemas have validated. */
+/** Defines a route whose handler receives validated input. */
 export function defineRoute<
   Answer extends z.ZodType,
   Authentication extends RouteAuthentication,
@@ -171,7 +176,10 @@ function unlessKnown(answer: unknown, { request, reply }: { request: FastifyRequ
   return known?.includes(tag) === true ? reply.code(304).send() : answer;
 }
 
-/** Logs one line for each write; reads, mostly polls, are the load balancer's to log. URLs contain codes, so the route is logged. */
+/**
+ * Logs each POST. GETs are mostly polling and appear in the load balancer's log. Logs the route rather than the URL,
+ * which may contain a secret code.
+ */
 function writeLogger(log: Log) {
   return (request: FastifyRequest, reply: FastifyReply, done: () => void) => {
     const { statusCode, elapsedTime } = reply;
@@ -239,7 +247,7 @@ function checkPayload(request: FastifyRequest, tokens: TokenAuthentication): voi
   tokens.payload({ authorization }, { contentType, body: request.rawBody ?? EMPTY });
 }
 
-/** @throws a service error: 108 for the first missing member, else 107 for an invalid one. */
+/** @throws ServiceError with errno 108 for the first missing field, otherwise 107 for an invalid one. */
 function parseInput<Schema extends z.ZodType>(
   schema: Schema | undefined,
   value: unknown,
@@ -272,7 +280,7 @@ function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
   );
 }
 
-/** The error for a missing member. */
+/** Creates the error for a missing field. */
 export function missingParameter(param: string) {
   return serviceError('MISSING_PARAMETER', {
     message: `Missing parameter in request body: ${param}`,
@@ -280,10 +288,10 @@ export function missingParameter(param: string) {
   });
 }
 
-/** The error for an invalid member. */
+/** Creates the error for an invalid field. */
 export function invalidParameter(key: string) {
   return serviceError('INVALID_PARAMETER', { extras: { validation: { source: 'payload', keys: [key] } } });
 }
 
-/** An answer without members. */
+/** The schema of an empty response. */
 export const nothing = z.object({});

@@ -1,4 +1,4 @@
-/** The public HTTP server. */
+/** Assembles the webhead's public HTTP server. */
 
 import type { FastifyInstance } from 'fastify';
 import { serviceError } from '../accounts/service-errors.ts';
@@ -27,7 +27,7 @@ interface WebheadServerOptions {
   readonly hawkSkewSeconds: number | undefined;
   readonly drainMs: number;
   readonly tls?: HttpServerOptions['tls'];
-  /** Unset outside a box, where each service has its own health check. */
+  /** Set only in a box. Elsewhere each service has its own health check. */
   readonly boxHealth?: BoxHealth | undefined;
   /** Registers the pages, one of which is at the root. */
   readonly registerPages: (app: FastifyInstance) => void;

@@ -21,16 +21,16 @@ export interface WebheadService {
   readonly push: Push;
   readonly toucher: SessionToucher;
   readonly publicUrl: string;
-  /** Public URL of the token server; undefined where there is none. */
+  /** The token server's public URL, if there is one. */
   readonly tokensUrl: string | undefined;
   readonly clients: OAuthClients;
   readonly accessTokens: AccessTokens;
-  /** URL of the pages that mails link to. */
+  /** The base URL of the pages that emails link to. */
   readonly contentUrl: string;
   readonly redirectDomain: string;
-  /** Accepts requests for test suites only. */
+  /** Enables test-only features. */
   readonly development: boolean;
-  /** The version with which new passwords are stretched. */
+  /** The hashing scheme for new passwords. */
   readonly verifierVersion: VerifierVersion;
   readonly sessionIdleMs: number;
   readonly now: () => number;

@@ -1,4 +1,4 @@
-/** Records the use of a session: seldom, in the background, and without delaying a request. */
+/** Updates a session's last access time. Writes are throttled and run in the background. */
 
 import { LRUCache } from 'lru-cache';
 import type { Log } from '../platform/log.ts';
@@ -8,7 +8,7 @@ import type { AccountRecord, SessionRecord } from '../storage/records.ts';
 
 const TOUCHES_MAX = 32;
 const REMEMBERED_MAX = 10_000;
-/** A token for Sync is recorded with another use, and by a write of its own only this seldom. */
+/** The last Sync time is normally saved with the access time. It triggers a separate write only at this interval. */
 const SYNC_AFTER_MS = 86_400_000;
 
 export interface SessionToucher {
@@ -20,11 +20,13 @@ interface SessionUse {
   readonly account: AccountRecord;
   readonly proof: HawkProof;
   readonly context: RequestContext;
-  /** The session gets a token for Firefox Sync. */
+  /** Whether the request is for a Firefox Sync token. */
   readonly isForSync?: boolean;
 }
 
-/** @param afterMs age of the stored time from which it is written again; an account without a locale gets one at once. */
+/**
+ * @param afterMs the minimum interval between writes for a session. An account without a locale is updated immediately.
+ */
 export function createSessionToucher({
   writer,
   afterMs,
@@ -51,7 +53,7 @@ export function createSessionToucher({
       if (isForSync) syncedAt.set(token.storedId, now());
       writer
         .touchSession({ proof, request: context, ...(isForSync ? { isForSync } : {}) })
-        .catch((error: unknown) => log.warn({ err: error, uid: token.uid }, 'the use of a session was not recorded'))
+        .catch((error: unknown) => log.warn({ err: error, uid: token.uid }, 'failed to update the session access time'))
         .finally(() => {
           touches -= 1;
         });

@@ -1,11 +1,11 @@
-/** Tells an account's devices which of them a sign-out has removed. One sign-out can remove several. */
+/** Notifies an account's devices of the devices that a sign-out removed. One sign-out can remove several. */
 
 import type { LiveToken } from '../storage/live-tokens.ts';
 import type { DeviceRecord, SessionRecord } from '../storage/records.ts';
 import { devicesToNotify, liveDevices, notifyDisconnected } from './device-notices.ts';
 import type { WebheadService } from './service.ts';
 
-/** Each removed device is told of its own removal. The others are told of only so many, since each notice is a push to every device. */
+/** Limits the removals that are broadcast, since each is a push to every device. A removed device is always notified of its own removal. */
 const ANNOUNCED_MAX = 5;
 
 /** Runs a sign-out, and then sends the notices in the background. */

@@ -1,4 +1,7 @@
-/** Finds the token with which a request was made, and whether it is valid. Older clients sign with Hawk, newer ones send the token's id. */
+/**
+ * Authenticates requests by token. Older clients sign with Hawk, and newer clients send the token id as a Bearer
+ * credential.
+ */
 
 import { LRUCache } from 'lru-cache';
 import type { Hex } from '../accounts/hex.ts';
@@ -13,10 +16,10 @@ import { type LiveToken, liveDeviceToken, liveOneTimeToken, liveSession } from '
 import type { AccountReader, Requester } from '../storage/ports.ts';
 import type { OneTimeTokenRecord, SessionRecord } from '../storage/records.ts';
 
-/** 20 years: many clients of this protocol have wrong clocks, and their requests have always been taken. */
+/** 20 years. Many clients have wrong clocks, and servers for this protocol have always accepted them. */
 const SKEW_SECONDS_LENIENT = 20 * 365 * 86_400;
 const NONCES_MAX = 100_000;
-/** Longest path with query that a dbwriter accepts as evidence. */
+/** The longest path and query that a dbwriter accepts in a forwarded credential. */
 const URL_CHARACTERS_MAX = 4096;
 const HAWK_ID = /^[0-9a-fA-F]{64}$/;
 const BEARER = /^Bearer /i;
@@ -31,12 +34,12 @@ interface ClientRequest {
 
 export interface Authenticated<Token> {
   readonly live: LiveToken<Token>;
-  /** The client's own evidence, for dbwriters. */
+  /** The credential to forward to dbwriters. */
   readonly proof: HawkProof;
 }
 
 export interface TokenAuthentication {
-  /** @throws a service error: 110, 109, 111, 115 or a malformed header's 999 */
+  /** @throws ServiceError with errno 110, 109, 111 or 115, or 999 for a malformed header */
   session(request: ClientRequest): Promise<Authenticated<SessionRecord>>;
   /** Accepts a refresh token instead of a session. @throws as above */
   sessionOrRefreshToken(request: ClientRequest): Promise<Authenticated<SessionRecord>>;
@@ -46,8 +49,8 @@ export interface TokenAuthentication {
     request: ClientRequest,
   ): Promise<Authenticated<OneTimeTokenRecord>>;
   /**
-   * Checks that the payload is the one under the MAC. A request with an id has neither.
-   * @throws a service error: 110 when no payload was signed, 109 when it was another one
+   * Verifies the Hawk payload hash. Bearer requests have none and always pass.
+   * @throws ServiceError with errno 110 if the hash is missing, or 109 if it does not match
    */
   payload(request: Pick<ClientRequest, 'authorization'>, payload: { contentType: string; body: Uint8Array }): void;
 }
@@ -56,12 +59,12 @@ interface TokenAuthenticationOptions {
   readonly reader: AccountReader;
   /** Only these clients' refresh tokens are accepted. */
   readonly clients: OAuthClients;
-  /** Its host and port are under the MAC, whatever the Host header contains. */
+  /** MACs are verified against this host and port, not the Host header. */
   readonly publicUrl: string;
   readonly sessionIdleMs: number;
   /**
-   * Undefined: wrong clocks and replayed headers are accepted, as they always were. Otherwise both are refused, and so is an id without a MAC,
-   * which could be replayed for ever.
+   * Enables strict mode, which rejects larger clock skew, replayed headers and Bearer token ids (which could be
+   * replayed forever). If undefined, all three are accepted.
    */
   readonly skewSeconds: number | undefined;
   readonly now: () => number;
@@ -83,7 +86,10 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
     if (isReplay?.(tokenId, header) === true) throw serviceError('INVALID_NONCE');
   };
 
-  /** Signs for a client that only sent an id: the id opens the key, and dbwriters of every release accept a signature as evidence. */
+  /**
+   * Creates a Hawk signature on behalf of a Bearer client, because dbwriters of every release accept Hawk. The token id
+   * decrypts the signing key.
+   */
   const signFor = ({ key, tokenId, method, url }: OpenedToken): HawkProof => {
     const proof = proofOf({ authorization: '', method, url });
     const signed = { ts: Math.floor(now() / 1000), nonce: 'borne' };
@@ -91,7 +97,7 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
     return { ...proof, authorization: writeHawkHeader({ ...signed, id: tokenId, mac }) };
   };
 
-  /** The steps for all kinds of token; `find` returns only valid ones. */
+  /** The logic shared by all token kinds. `find` must return only valid tokens. */
   const authenticate = async <Token extends { sealedHawkKey: string }>(
     kind: TokenKind,
     request: ClientRequest,
@@ -137,13 +143,13 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
   };
 }
 
-/** A token whose key was opened with the request's id. */
+/** A token whose Hawk key has been decrypted with the id from the request. */
 interface OpenedToken extends Pick<ClientRequest, 'method' | 'url'> {
   readonly key: Uint8Array;
   readonly tokenId: Hex;
 }
 
-/** A request as evidence, unchanged. */
+/** Wraps the unmodified request credential for forwarding. */
 function proofOf({ authorization = '', method, url }: Omit<ClientRequest, 'clientAddress'>): HawkProof {
   return { authorization, method: method === 'POST' ? 'POST' : 'GET', path: url };
 }
@@ -174,7 +180,7 @@ function hawkKeyOf({ sealedHawkKey }: { sealedHawkKey: string }, tokenId: Hex): 
   }
 }
 
-/** Remembers the newest nonces, in this process. @returns a function that says whether a header was used before */
+/** Creates a per-process cache of recent nonces. @returns a function that reports whether a header is a replay */
 function createNonceMemory(): (tokenId: string, header: HawkHeader) => boolean {
   const seen = new LRUCache<string, true>({ max: NONCES_MAX });
   return (tokenId, { nonce, ts }) => {

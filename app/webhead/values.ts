@@ -1,4 +1,4 @@
-/** Schemas of the values that clients send, for validation, types and the API document. */
+/** Shared schemas for request fields, used for validation, types and the OpenAPI document. */
 
 import * as z from 'zod';
 import { isEmailAddress } from '../accounts/email-address.ts';
@@ -10,7 +10,7 @@ const BASE64URL = /^[A-Za-z0-9_-]+$/;
 const PUSH_URL_CHARACTERS_MAX = 255;
 const REDIRECT_CHARACTERS_MAX = 512;
 
-/** Hex of exactly so many characters. Upper case is accepted, and converted to lower case. */
+/** A hex string of an exact length, normalized to lowercase. */
 export const hex = (characters: number) =>
   z
     .string()
@@ -18,7 +18,7 @@ export const hex = (characters: number) =>
     .regex(HEX)
     .transform((value) => value.toLowerCase());
 
-/** Base64url of exactly so many characters. */
+/** A base64url string of an exact length. */
 export const base64url = (characters: number) => z.string().length(characters).regex(BASE64URL);
 
 export const emailAddress = z.string().max(255).refine(isEmailAddress, { error: 'an e-mail address' });
@@ -30,21 +30,21 @@ export const service = z
 const resume = z.string().max(2048);
 export const reason = z.string().max(16);
 
-/** The URL to which a page may send its visitor in the end: on the configured domain, or below it. */
+/** A redirect target on the configured domain or one of its subdomains. */
 const redirectTo = (redirectDomain: string) =>
   z
     .string()
     .max(REDIRECT_CHARACTERS_MAX)
     .refine((value) => isRedirectUrl(value, redirectDomain), { error: `an http or https URL of ${redirectDomain}` });
 
-/** Parameters that a mail's link passes on to its page. */
+/** Parameters that are passed through an emailed link to its page. */
 export const mailMembers = (redirectDomain: string) => ({
   service: service.optional(),
   redirectTo: redirectTo(redirectDomain).optional(),
   resume: resume.optional(),
 });
 
-/** Clients may name the service in the query as well; if both do, the body counts. */
+/** Clients may also send `service` in the query. The body takes precedence. */
 export const serviceQuery = z.object({ service: service.optional() });
 
 /** In a query, only `keys=true` requests keys. */
@@ -54,13 +54,13 @@ export const keysQuery = z
   .transform((value) => value === 'true');
 
 /**
- * Members that are not supported here, and without which a request would mean something else: refused by name, never ignored.
- * Clients then continue in the way that all servers support.
+ * Declares unsupported fields that would change a request's meaning if ignored. They are rejected by name, so clients
+ * fall back to the basic protocol.
  */
 export const unsupported = <const Name extends string>(...names: readonly Name[]) =>
   Object.fromEntries(names.map((name) => [name, z.never().optional()])) as Record<Name, z.ZodOptional<z.ZodNever>>;
 
-/** Members of the second version of key stretching, which has its own salt and wraps kB twice. */
+/** The fields of key stretching v2, which uses a separate salt and wraps kB twice. */
 export const STRETCHING_2 = ['authPWVersion2', 'wrapKbVersion2', 'clientSalt'] as const;
 
 /** Milliseconds; old clients send them as text. */
@@ -90,7 +90,7 @@ function isPushUrl(value: string, allowHttp: boolean): boolean {
   );
 }
 
-/** The old form is 32 bytes in hex, the new one a P-256 point in base64url; the empty text clears it. */
+/** Either 32 bytes in hex (legacy) or a P-256 point in base64url. An empty string clears the key. */
 const pushPublicKey = z
   .string()
   .max(88)
@@ -102,7 +102,7 @@ const pushAuthKey = z
 
 const OLD_PUSH_KEY = /^[a-fA-F0-9]{64}$/;
 
-/** The members of a device that a client may set. */
+/** The device fields that a client may set. */
 export const deviceMembers = (allowHttpPush: boolean) => ({
   name: z.string().min(1).max(255),
   type: z.string().min(1).max(16),
@@ -118,7 +118,7 @@ export const deviceMembers = (allowHttpPush: boolean) => ({
   ),
 });
 
-/** Keys of the new form only work together. */
+/** Whether the public key and auth key are both set or both empty. A legacy public key needs no auth key. */
 export function arePushKeysPaired(device: {
   pushPublicKey?: string | undefined;
   pushAuthKey?: string | undefined;

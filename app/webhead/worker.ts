@@ -1,4 +1,4 @@
-/** A worker process of the webhead, which serves requests. */
+/** Starts a webhead worker process, which serves the requests. */
 
 import { randomBytes } from 'node:crypto';
 import { createKeysignerClient } from '../keysigner/client.ts';
@@ -23,9 +23,12 @@ import { createWebheadServer } from './server.ts';
 import { createSessionToucher } from './session-toucher.ts';
 import { connectStretcher } from './stretcher/client.ts';
 
-/** Connections from one worker to each other service: more than a few dozen requests in flight would only queue there. */
+/** Connections per worker to each backend service. More concurrent requests would only queue there. */
 const CONNECTIONS_MAX = 32;
-/** For each kind of signature. Each request to a keysigner may contain eight signatures; a keysigner refuses more than 256 at once, from all webheads together. */
+/**
+ * Per kind of signature. Each request can batch eight signatures, and a keysigner accepts 256 at once across all
+ * webheads.
+ */
 const KEYSIGNER_CONNECTIONS_MAX = 8;
 const PUSH_CONNECTIONS_MAX = 4;
 const PUSH_MS_MAX = 5000;
@@ -44,7 +47,7 @@ export async function startWorker({ log, environment }: ServiceContext): Promise
     answerBytesMax: PUSH_ANSWER_BYTES_MAX,
     allowPrivate: development,
   });
-  // Not settings: the parent processes pass these on.
+  // These variables are set by the parent processes and are not user settings.
   const { PRIMARY_STRETCHER_SOCKET: stretcherSocket = '', BOX_HEALTH_URL: healthUrl } = environment;
   const stretcher = connectStretcher({
     socketPath: stretcherSocket,
@@ -129,7 +132,7 @@ async function openCallers(config: WebheadConfig, log: ServiceContext['log']) {
   const keysigner = {
     ...shared,
     connectionsMax: KEYSIGNER_CONNECTIONS_MAX,
-    // Signing stores nothing: a repeated call only makes a signature that is never used.
+    // Signing is stateless, so a retry at worst creates an unused signature.
     idempotent: true,
     url: config.WEBHEAD_KEYSIGNER_URL,
     secrets: await readPairSecrets(config.WEBHEAD_KEYSIGNER_SECRET),

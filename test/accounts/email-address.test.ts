@@ -1,4 +1,4 @@
-/** When two addresses are one, and when they only look alike. */
+/** Tests email address normalization, validation and account lookup. */
 
 import { domainToASCII } from 'node:url';
 import { describe, expect, test } from '@jest/globals';
@@ -20,19 +20,19 @@ test.each([
   ['me@XN--BCHER-KVA.example', 'me@xn--bcher-kva.example'],
   [`${DECOMPOSED}@example.org`, `${COMPOSED}@example.org`],
   ['me@stra\u00dfe.example', 'me@xn--strae-oqa.example'],
-  // No domains by the rules of international ones.
+  // These are not valid internationalized domain names.
   ['me@\uff11\uff12\uff17.\uff11', 'me@\uff11\uff12\uff17.\uff11'],
   ['me@b\u00fccher.1', 'me@b\u00fccher.1'],
-])('%s is %s', (email, normal) => expect(normalizeEmail(email)).toBe(normal));
+])('%s normalizes to %s', (email, normal) => expect(normalizeEmail(email)).toBe(normal));
 
 test.each([
   ['x\u00b2@example.org', 'x2@example.org'],
   ['\ufb01@example.org', 'fi@example.org'],
   ['me@stra\u00dfe.example', 'me@strasse.example'],
   ['m\u0435@example.org', 'me@example.org'],
-])('%s and %s are two', (one, other) => expect(normalizeEmail(one)).not.toBe(normalizeEmail(other)));
+])('%s and %s are different addresses', (one, other) => expect(normalizeEmail(one)).not.toBe(normalizeEmail(other)));
 
-test('the normal form of an address is an address, and its own normal form', () => {
+test('normalization is idempotent and stays within 255 characters', () => {
   const part = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 20 });
   const typed = fc.tuple(part, part).map(([name, domain]) => `${name}@${domain}.example`);
   fc.assert(
@@ -44,14 +44,14 @@ test('the normal form of an address is an address, and its own normal form', () 
   );
 });
 
-test('an address of one spelling has one key; others are looked for as they may have been typed', () => {
+test('only internationalized addresses have legacy lookup keys', () => {
   expect(olderKeys('Me@Example.org')).toEqual([]);
   const written = [`me@${COMPOSED}.example`, `me@${DECOMPOSED}.example`];
   expect(olderKeys('Me@xn--bcher-kva.example')).toEqual(written);
   expect(olderKeys(`Me@${DECOMPOSED}.example`)).toEqual(written.toReversed());
 });
 
-test('while regions are cut an account is found by its normal form, and none is said to be missing', async () => {
+test('during a partition, finds an account by its normalized address and never reports one as missing', async () => {
   const account = { ...accountOf(1), email: 'Me@xn--bcher-kva.example', normalizedEmail: 'me@xn--bcher-kva.example' };
   const reader = (accounts: readonly AccountRecord[]) => ({
     accountByEmail: async (key: string) => {
@@ -65,14 +65,14 @@ test('while regions are cut an account is found by its normal form, and none is 
 });
 
 test.each([
-  // Composed, the first letter beyond ASCII is a semicolon, at which mail servers would divide two addresses.
+  // U+037E normalizes to a semicolon, which mail servers treat as an address separator.
   ['a\u037eb@example.org', false],
   ['a\u3000b@example.org', false],
   ['a\u00a0b@example.org', false],
   [`${DECOMPOSED}@${DECOMPOSED}.example`, true],
-])('%j is an address: %s', (email, isAddress) => expect(isEmailAddress(email)).toBe(isAddress));
+])('isEmailAddress(%j) is %s', (email, isAddress) => expect(isEmailAddress(email)).toBe(isAddress));
 
-test('the claimed domain is the one that mail is sent to, for every capital letter', () => {
+test('the normalized domain matches the delivery domain for every capital letter', () => {
   const capitals = Array.from({ length: 0x20000 }, (_, code) => String.fromCodePoint(code)).filter(
     (letter) => letter.toLowerCase() !== letter,
   );
@@ -102,7 +102,7 @@ describe('a domain with a final capital sigma', () => {
     expect(await find(typed, account)).toBeUndefined();
   });
 
-  test('is another domain also in an address that is too long to convert', () => {
+  test('stays distinct in an address that is too long for Punycode', () => {
     const padding = 'a'.repeat(235);
     expect(normalizeEmail(padding + typed)).toBe(`${padding}ana@οδοσ-1.example`);
   });

@@ -1,4 +1,4 @@
-/** The protocol's published vectors, and those of the original server, against both sides of the derivation. */
+/** Checks client and server key derivation against the onepw test vectors and those of the original server. */
 
 import { hkdfSync, pbkdf2Sync } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
@@ -27,14 +27,14 @@ describe('the client', () => {
     );
   });
 
-  test('stretches as PBKDF2 of the platform does', () => {
+  test("Node's PBKDF2 matches the published stretched password", () => {
     const salt = `identity.mozilla.com/picl/v1/quickStretch:${EMAIL}`;
     expect(pbkdf2Sync(PASSWORD, salt, 1000, 32, 'sha256').toString('hex')).toBe(
       'e4e8889bd8bd61ad6de6b95c059d56e7b50dacdaf62bd84644af7e2add84345d',
     );
   });
 
-  test('another case of the address makes other credentials', async () => {
+  test('derives different credentials if the address differs in case', async () => {
     expect((await deriveCredentials('André@example.org', PASSWORD)).authPW).not.toBe(AUTH_PW);
   });
 
@@ -46,7 +46,7 @@ describe('the client', () => {
   });
 });
 
-describe('the server stretches', () => {
+describe('server password hashing', () => {
   test.each([
     [
       1,
@@ -58,25 +58,25 @@ describe('the server stretches', () => {
       'a4765bf103dc057f4cf4bc2c131ddb6716e8a4333cc55e1d3c449f31f0eec4f1',
       '3ebea117efa9faf57ce195899b2905058368e7760cc26ea58a2a1be0da7fb287',
     ],
-  ] as const)('version %i to its vectors', async (verifierVersion, verifyHash, wrapwrapKey) => {
+  ] as const)('version %i matches its test vectors', async (verifierVersion, verifyHash, wrapwrapKey) => {
     const keys = await stretchPassword({ authPW: hex(AUTH_PW), authSalt: hex(AUTH_SALT), verifierVersion });
     expect(keys.verifyHash.toString('hex')).toBe(verifyHash);
     expect(keys.wrapwrapKey.toString('hex')).toBe(wrapwrapKey);
   });
 
-  test('version 0 without scrypt: the XOR of password and salt, in hex, through HKDF', async () => {
+  test('version 0 passes the hex XOR of password and salt to HKDF, without scrypt', async () => {
     const keys = await stretchPassword({ authPW: hex(AUTH_PW), authSalt: hex(AUTH_SALT), verifierVersion: 0 });
     const stretched = '248b675ffb4c46310bc87e26d712153abe5e1c90ef00a4784594f97ef54f2375';
     const expected = hkdfSync('sha256', Buffer.from(stretched), '', 'identity.mozilla.com/picl/v1/verifyHash', 32);
     expect(keys.verifyHash).toEqual(Buffer.from(expected));
   });
 
-  test('the published wrapwrapKey to the published wrapKb', () => {
+  test('the published wrapwrapKey yields the published wrapKb', () => {
     const wrapwrapKey = hex('3ebea117efa9faf57ce195899b2905058368e7760cc26ea58a2a1be0da7fb287');
     expect(xorBytes(wrapwrapKey, ascending(0x40)).toString('hex')).toBe(WRAP_KB);
   });
 
-  test.each(['authPW', 'authSalt'])('nothing when %s is not 32 bytes', async (name) => {
+  test.each(['authPW', 'authSalt'])('throws if %s is not 32 bytes', async (name) => {
     const values = {
       authPW: hex(AUTH_PW),
       authSalt: hex(AUTH_SALT),
@@ -88,7 +88,7 @@ describe('the server stretches', () => {
 });
 
 describe('a token', () => {
-  test('of the published bytes has the published id and keys', () => {
+  test('derives the published id and keys', () => {
     const keyFetch = deriveToken('keyFetchToken', ascending(0x80));
     expect(keyFetch.tokenId.toString('hex')).toBe('3d0a7c02a15a62a2882f76e39b6494b500c022a8816e048625a495718998ba60');
     expect(keyFetch.hawkKey.toString('hex')).toBe('87b8937f61d38d0e29cd2d5600b3f4da0aa48ac41de36a0efe84bb4a9872ceb7');
@@ -98,7 +98,7 @@ describe('a token', () => {
     expect(session.hawkKey.toString('hex')).toBe('9d8f22998ee7f5798b887042466b72d53e56ab0c094388bf65831f702d2febc0');
   });
 
-  test('stands for the same on the client', () =>
+  test('derives the same values on client and server', () =>
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), fc.constantFrom(...TOKEN_KINDS), (token, kind) => {
         const server = deriveToken(kind, token);
@@ -109,7 +109,7 @@ describe('a token', () => {
       }),
     ));
 
-  test('with one bit changed, or of another kind, has another id', () =>
+  test('has a different id if one bit or its kind changes', () =>
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), fc.nat(255), (token, bit) => {
         const changed = Buffer.from(token);
@@ -120,7 +120,7 @@ describe('a token', () => {
       }),
     ));
 
-  test('is refused when it is not 32 bytes', () =>
+  test('is rejected if it is not 32 bytes', () =>
     expect(() => deriveToken('sessionToken', Buffer.alloc(33))).toThrow('sessionToken must be 32 bytes, got 33'));
 });
 
@@ -131,16 +131,16 @@ describe('a key bundle', () => {
     'fc7e59d854d599f10e212801de3a47c34333f3b838ee3471e0f285649c332bbb' +
     '4c17f42a0b319bbba327d2b326ad23e937219b4de32e3ec7b3e3f740522ad6ef';
 
-  test('of the published keys is the published one', () =>
+  test('matches the published test vector', () =>
     expect(makeKeyBundle({ bundleKey, kA: ascending(0x20), wrapKb: hex(WRAP_KB) }).toString('hex')).toBe(PUBLISHED));
 
-  test('opens on the client to the keys it was made of', () => {
+  test('decrypts on the client to the original keys', () => {
     const { kA, wrapKb } = openKeyBundle(bundleKey, PUBLISHED);
     expect(Buffer.from(kA)).toEqual(ascending(0x20));
     expect(Buffer.from(wrapKb).toString('hex')).toBe(WRAP_KB);
   });
 
-  test('does not open with one bit changed anywhere', () =>
+  test('fails to decrypt if any bit changes', () =>
     fc.assert(
       fc.property(fc.nat(96 * 8 - 1), (bit) => {
         const changed = hex(PUBLISHED);
@@ -149,7 +149,7 @@ describe('a key bundle', () => {
       }),
     ));
 
-  test('is not made of keys of another length', () =>
+  test('rejects keys of the wrong length', () =>
     expect(() => makeKeyBundle({ bundleKey, kA: Buffer.alloc(31), wrapKb: Buffer.alloc(32) })).toThrow(
       'kA must be 32 bytes, got 31',
     ));

@@ -1,4 +1,4 @@
-/** The rules of addresses, generations, lifetimes, languages and errors, as tables. */
+/** Table tests for email addresses, generations, token lifetimes, locales, errors and User-Agent parsing. */
 
 import { describe, expect, test } from '@jest/globals';
 import { trimAcceptLanguage } from '../../app/accounts/accept-language.ts';
@@ -8,7 +8,7 @@ import { isSessionIdle, isTokenExpired, ttlSeconds } from '../../app/accounts/li
 import { isServiceError, SERVICE_ERRORS, serviceError } from '../../app/accounts/service-errors.ts';
 import { knownProgram } from '../../app/accounts/user-agent.ts';
 
-describe('an e-mail address', () => {
+describe('an email address', () => {
   test.each([
     'a@b.cd',
     "o'neil+tag@example.org",
@@ -19,7 +19,7 @@ describe('an e-mail address', () => {
     '.dot@example.org',
     'a`{|}~@example-one.co',
     '日本@例え.jp',
-  ])('%s is one', (email) => expect(isEmailAddress(email)).toBe(true));
+  ])('%s is valid', (email) => expect(isEmailAddress(email)).toBe(true));
 
   test.each([
     '',
@@ -43,19 +43,19 @@ describe('an e-mail address', () => {
     `${'a'.repeat(250)}@example.org`,
     'a@example.org/',
     'a"@example.org',
-  ])('%j is none', (email) => expect(isEmailAddress(email)).toBe(false));
+  ])('%j is invalid', (email) => expect(isEmailAddress(email)).toBe(false));
 
-  test('is the same account in any case', () => expect(normalizeEmail('Me@Example.ORG')).toBe('me@example.org'));
+  test('is case-insensitive', () => expect(normalizeEmail('Me@Example.ORG')).toBe('me@example.org'));
 });
 
 describe('a generation', () => {
-  test('is the time, but always more than the one before', () => {
+  test('is the current time, but always exceeds the previous generation', () => {
     expect(nextGeneration(1000, 500)).toBe(1000);
     expect(nextGeneration(1000, 1000)).toBe(1001);
     expect(nextGeneration(1000, 9000)).toBe(9001);
   });
 
-  test('tells whether a token is of its account as it stands', () => {
+  test("of a token is compared with the account's", () => {
     expect(compareGeneration({ generation: 5 }, { generation: 5 })).toBe('same');
     expect(compareGeneration({ generation: 4 }, { generation: 5 })).toBe('older');
     expect(compareGeneration({ generation: 6 }, { generation: 5 })).toBe('newer');
@@ -63,7 +63,7 @@ describe('a generation', () => {
 });
 
 describe('a lifetime', () => {
-  test('is 15 minutes for a change, 60 for a forgotten password, and none for a session', () => {
+  test('is 15 minutes for a change token, 60 for a forgot token, and unlimited for a session', () => {
     expect(isTokenExpired('passwordChangeToken', { createdAt: 0 }, 899_999)).toBe(false);
     expect(isTokenExpired('passwordChangeToken', { createdAt: 0 }, 900_000)).toBe(true);
     expect(isTokenExpired('accountResetToken', { createdAt: 0 }, 900_000)).toBe(true);
@@ -72,13 +72,13 @@ describe('a lifetime', () => {
     expect(isTokenExpired('sessionToken', { createdAt: 0 }, 1e15)).toBe(false);
   });
 
-  test('is told in whole seconds, rounded up, never below none', () => {
+  test('is reported in seconds, rounded up and never negative', () => {
     expect(ttlSeconds('passwordForgotToken', { createdAt: 0 }, 1)).toBe(3600);
     expect(ttlSeconds('passwordForgotToken', { createdAt: 0 }, 1000)).toBe(3599);
     expect(ttlSeconds('passwordForgotToken', { createdAt: 0 }, 9_000_000)).toBe(0);
   });
 
-  test('of a session without a device ends after a time without use; of one with a device it does not', () => {
+  test('is limited by inactivity only for sessions without a device', () => {
     const options = { now: 1001, idleMsMax: 1000 };
     expect(isSessionIdle({ lastAccessAt: 0, deviceId: null }, options)).toBe(true);
     expect(isSessionIdle({ lastAccessAt: 1, deviceId: null }, options)).toBe(false);
@@ -87,20 +87,21 @@ describe('a lifetime', () => {
 });
 
 describe('languages', () => {
-  test('are kept as they are when short', () => expect(trimAcceptLanguage('pt-BR,en;q=0.5')).toBe('pt-BR,en;q=0.5'));
+  test('are unchanged if the header is short', () =>
+    expect(trimAcceptLanguage('pt-BR,en;q=0.5')).toBe('pt-BR,en;q=0.5'));
 
-  test('are cut at a comma when long', () => {
+  test('are truncated at a comma if the header is long', () => {
     const header = Array.from({ length: 100 }, (_, index) => `x${index}`).join(',');
     const trimmed = trimAcceptLanguage(header);
     expect(trimmed.length).toBeLessThan(256);
     expect(header.startsWith(`${trimmed},`)).toBe(true);
   });
 
-  test('are none when one alone is too long', () => expect(trimAcceptLanguage('x'.repeat(300))).toBe(''));
+  test('are dropped if the first entry is too long', () => expect(trimAcceptLanguage('x'.repeat(300))).toBe(''));
 });
 
 describe('errors', () => {
-  test('keep the numbers that clients know', () => {
+  test('keep their published status and errno', () => {
     const numbers = Object.fromEntries(
       Object.entries(SERVICE_ERRORS).map(([code, { errno, statusCode }]) => [code, `${statusCode}/${errno}`]),
     );
@@ -132,7 +133,7 @@ describe('errors', () => {
     });
   });
 
-  test('carry what a client needs, and are told from other errors', () => {
+  test('carry their extras and are distinguishable from other errors', () => {
     const error = serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter: 9 } });
     expect(error).toMatchObject({
       errno: 114,
@@ -145,7 +146,7 @@ describe('errors', () => {
   });
 });
 
-describe('a User-Agent header tells program and system by the names that people know', () => {
+describe('User-Agent parsing returns common application and OS names', () => {
   const webKit = (system: string, rest: string) =>
     `Mozilla/5.0 (${system}) AppleWebKit/537.36 (KHTML, like Gecko) ${rest}`;
   test.each([

@@ -1,4 +1,4 @@
-/** Sealing opens in its place with its key, and nowhere else. */
+/** Tests that encrypted values decrypt only with the right key and context. */
 
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
@@ -18,18 +18,18 @@ const HAWK_KEY = randomBytes(32);
 const OLD = { currentKeyId: 'old', keys: new Map([['old', randomBytes(32)]]) };
 const NEW = { currentKeyId: 'new', keys: new Map([...OLD.keys, ['new', randomBytes(32)]]) };
 
-test('a token stands in the store under the SHA-256 of its id', () =>
+test('a token is stored under the SHA-256 of its id', () =>
   expect(storedTokenId(TOKEN_ID)).toBe('4cbd027426420243333c9604191824b94a70eb1b08fe4111b3ae81cb3be94d0e'));
 
 describe("a token's Hawk key", () => {
   const sealed = sealHawkKey(HAWK_KEY, TOKEN_ID);
 
-  test('opens with the id of the token', () => expect(openHawkKey(sealed, TOKEN_ID)).toEqual(HAWK_KEY));
+  test('decrypts with the token id', () => expect(openHawkKey(sealed, TOKEN_ID)).toEqual(HAWK_KEY));
 
-  test('does not open with what the store knows of the id', () =>
+  test('does not decrypt with the stored id', () =>
     expect(() => openHawkKey(sealed, storedTokenId(TOKEN_ID))).toThrow(SealBroken));
 
-  test('does not open with one bit of it changed', () =>
+  test('does not decrypt if one bit changes', () =>
     fc.assert(
       fc.property(fc.nat(sealed.length * 4 - 1), (bit) => {
         const changed = Buffer.from(sealed, 'hex');
@@ -38,30 +38,30 @@ describe("a token's Hawk key", () => {
       }),
     ));
 
-  test.each(['', 'ab', 'zz'.repeat(60)])('does not open from %j', (broken) =>
+  test.each(['', 'ab', 'zz'.repeat(60)])('does not decrypt from %j', (broken) =>
     expect(() => openHawkKey(broken, TOKEN_ID)).toThrow(SealBroken),
   );
 });
 
-describe('a value sealed by the keyring', () => {
+describe('a value encrypted with the keyring', () => {
   const sealed = sealWithKeyring(HAWK_KEY, { keyring: OLD, context: 'secrets:a:1', random: randomBytes });
 
-  test('opens in its place, also after the current key changed', () => {
+  test('decrypts with its context, even after key rotation', () => {
     expect(openWithKeyring(sealed, { keyring: OLD, context: 'secrets:a:1' })).toEqual(HAWK_KEY);
     expect(openWithKeyring(sealed, { keyring: NEW, context: 'secrets:a:1' })).toEqual(HAWK_KEY);
   });
 
-  test('does not open in another place: for another account or an older generation', () => {
+  test('does not decrypt for another account or generation', () => {
     expect(() => openWithKeyring(sealed, { keyring: OLD, context: 'secrets:b:1' })).toThrow(SealBroken);
     expect(() => openWithKeyring(sealed, { keyring: OLD, context: 'secrets:a:2' })).toThrow(SealBroken);
   });
 
-  test('does not open without its key', () => {
+  test('does not decrypt without its key', () => {
     const other = { currentKeyId: 'new', keys: new Map([['new', randomBytes(32)]]) };
     expect(() => openWithKeyring(sealed, { keyring: other, context: 'secrets:a:1' })).toThrow(SealBroken);
   });
 
-  test('tells whether it should be sealed anew', () => {
+  test('is flagged for re-encryption after key rotation', () => {
     expect(isSealedWithOldKey(sealed, NEW)).toBe(true);
     expect(isSealedWithOldKey(sealed, OLD)).toBe(false);
   });

@@ -1,4 +1,4 @@
-/** The rules by which a user's claims are judged, each with the order in which it is told. */
+/** Tests how claims are compared with a stored user, including the precedence of rejections. */
 
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -17,13 +17,13 @@ function claims(generation: number | bigint, keysChangedAt: number, clientState:
   return { generation: BigInt(generation), keysChangedAt: BigInt(keysChangedAt), clientState };
 }
 
-describe('a user who is not known', () => {
-  test('is assigned with what the claims say', () =>
+describe('an unknown user', () => {
+  test('is assigned with the claimed values', () =>
     expect(decideUser(undefined, claims(5, 4, 'cc'), OPEN)).toEqual({
       decision: 'assign',
       user: claims(5, 4, 'cc'),
     }));
-  test('is refused while new users are not let in, but not for good: another region may know the user', () =>
+  test('gets a non-final rejection if new users are disabled, since another region may know the user', () =>
     expect(decideUser(undefined, claims(5, 4, 'cc'), { newUsers: false })).toEqual({
       decision: 'refuse',
       refusal: 'new-users-disabled',
@@ -31,42 +31,46 @@ describe('a user who is not known', () => {
     }));
 });
 
-describe('a known user of generation 1000, keys of 800, client state aa, once bb', () => {
+describe('a user with generation 1000, keysChangedAt 800, client state aa and previous state bb', () => {
   test.each([
-    // What the claims say: generation, keys, client state; what comes of it.
-    ['the same', claims(1000, 800, 'aa'), 'accept'],
-    ['no generation told', claims(0, 800, 'aa'), 'accept'],
-    ['a newer generation', claims(1001, 800, 'aa'), claims(1001, 800, 'aa')],
-    ['newer keys within their generation', claims(1001, 1001, 'aa'), claims(1001, 1001, 'aa')],
-    ['newer keys alone raise the generation', claims(0, 1200, 'aa'), claims(1200, 1200, 'aa')],
-    ['newer keys alone that are older than the generation', claims(0, 900, 'aa'), claims(1000, 900, 'aa')],
+    // Columns: name, claims (generation, keysChangedAt, client state), expected result.
+    ['is accepted with the same claims', claims(1000, 800, 'aa'), 'accept'],
+    ['is accepted without a generation', claims(0, 800, 'aa'), 'accept'],
+    ['is updated with a newer generation', claims(1001, 800, 'aa'), claims(1001, 800, 'aa')],
+    ['is updated with newer keys and generation', claims(1001, 1001, 'aa'), claims(1001, 1001, 'aa')],
+    ['gets a higher generation from newer keys alone', claims(0, 1200, 'aa'), claims(1200, 1200, 'aa')],
+    ['keeps the generation if the newer keys predate it', claims(0, 900, 'aa'), claims(1000, 900, 'aa')],
   ])('%s', (_what, told, expected) => {
     const decision = decideUser(KNOWN, told, OPEN);
     expect(decision).toEqual(expected === 'accept' ? { decision: 'accept' } : { decision: 'raise', user: expected });
   });
 
   test.each([
-    ['newer keys than the generation that brings them', claims(850, 900, 'aa'), 'keys-newer-than-generation'],
-    ['that, before a stale client state', claims(850, 900, 'bb'), 'keys-newer-than-generation'],
+    ['keys newer than the claimed generation', claims(850, 900, 'aa'), 'keys-newer-than-generation'],
+    [
+      'keys newer than the generation, ahead of a stale client state',
+      claims(850, 900, 'bb'),
+      'keys-newer-than-generation',
+    ],
     ['an empty client state', claims(1001, 1001, ''), 'empty-client-state'],
-    ['an empty client state before an old generation', claims(1, 800, ''), 'empty-client-state'],
-    ['a client state of old', claims(1001, 1001, 'bb'), 'stale-client-state'],
+    ['an empty client state, ahead of an old generation', claims(1, 800, ''), 'empty-client-state'],
+    ['a previous client state', claims(1001, 1001, 'bb'), 'stale-client-state'],
     ['a new client state of the same generation', claims(1000, 1000, 'cc'), 'client-state-without-generation'],
     ['a new client state without newer keys', claims(1001, 800, 'cc'), 'client-state-without-keys'],
     ['an old generation', claims(999, 800, 'aa'), 'old-generation'],
-    ['an old generation before old keys', claims(999, 700, 'aa'), 'old-generation'],
+    ['an old generation, ahead of old keys', claims(999, 700, 'aa'), 'old-generation'],
     ['old keys', claims(1000, 799, 'aa'), 'old-keys'],
-    ['keys that are told no more', claims(1000, 0, 'aa'), 'old-keys'],
-  ])('is refused for %s', (_what, told, refusal) =>
+    ['a missing keysChangedAt', claims(1000, 0, 'aa'), 'old-keys'],
+  ])('is rejected for %s', (_what, told, refusal) =>
     expect(decideUser(KNOWN, told, OPEN)).toMatchObject({ decision: 'refuse', refusal }),
   );
 
-  test('gets a new record for a new client state that newer keys and a newer generation bring', () =>
+  test('gets a new record for a new client state with newer keys and generation', () =>
     expect(decideUser(KNOWN, claims(1001, 1001, 'cc'), OPEN)).toEqual({
       decision: 'assign',
       user: claims(1001, 1001, 'cc'),
     }));
-  test('gets a new record when the node is gone, and keeps what was known', () =>
+  test('gets a new record with the stored claims if the node is gone', () =>
     expect(decideUser({ ...KNOWN, hasNode: false }, claims(0, 800, 'aa'), OPEN)).toEqual({
       decision: 'assign',
       user: claims(1000, 800, 'aa'),
@@ -75,12 +79,12 @@ describe('a known user of generation 1000, keys of 800, client state aa, once bb
 
 describe('a retired user', () => {
   const RETIRED = { ...KNOWN, generation: RETIRED_GENERATION };
-  test.each([0n, 2n ** 53n, RETIRED_GENERATION - 1n])('is refused at generation %s', (generation) =>
+  test.each([0n, 2n ** 53n, RETIRED_GENERATION - 1n])('is rejected at generation %s', (generation) =>
     expect(decideUser(RETIRED, claims(generation, 800, 'aa'), OPEN)).toMatchObject({ refusal: 'old-generation' }),
   );
-  test('is let in at the very generation', () =>
+  test('is accepted at exactly the retired generation', () =>
     expect(decideUser(RETIRED, claims(RETIRED_GENERATION, 800, 'aa'), OPEN)).toEqual({ decision: 'accept' }));
-  test('gets no other node', () =>
+  test('is not assigned a new node', () =>
     expect(decideUser({ ...RETIRED, hasNode: false }, claims(RETIRED_GENERATION, 800, 'aa'), OPEN)).toMatchObject({
       refusal: 'retired-without-node',
     }));
@@ -100,7 +104,7 @@ const anyKnown = fc.record({
   hasNode: fc.boolean(),
 });
 
-test('nothing that is stored ever sinks, and whoever was let in is let in again with the same claims', () =>
+test('stored values never decrease, and accepted claims are accepted again', () =>
   fc.assert(
     fc.property(anyKnown, anyClaims, (known, told) => {
       const decided = decideUser(known, told, OPEN);
@@ -112,7 +116,7 @@ test('nothing that is stored ever sinks, and whoever was let in is let in again 
     }),
   ));
 
-test('a final refusal stays one, whatever newer state the store has since', () =>
+test('a final rejection holds for any newer stored state', () =>
   fc.assert(
     fc.property(anyKnown, anyClaims, anyClaims, (known, told, newer) => {
       const decided = decideUser(known, told, OPEN);

@@ -1,4 +1,4 @@
-/** Tokens, node secrets and what tokens say, held to vectors that Mozilla's own tokenlib and mozservices computed. */
+/** Checks tokens, node secrets and payloads against vectors from Mozilla's tokenlib and mozservices. */
 
 import { expect, test } from '@jest/globals';
 import { type NodeSecrets, nodeSecretsSchema, secretsOf } from '../../app/assignments/node-secrets.ts';
@@ -17,13 +17,13 @@ const PAYLOAD = {
   salt: 'a1b2c3',
 };
 
-test('the published payload and secret give the published token and key', () =>
+test('the token and key match the test vector', () =>
   expect(createTokenSigner(SECRET)(PAYLOAD)).toEqual({
     id: 'eyJub2RlIjoiaHR0cHM6Ly9ub2RlMS5leGFtcGxlLmNvbSIsInVpZCI6MTIzNDUsImV4cGlyZXMiOjE3MDAwMDAzMDAsImZ4YV91aWQiOiIwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMSIsImZ4YV9raWQiOiIxNzAwMDAwMDAwMDAwLXFxcXFxcXFxcXFxcXFxcXFxcXFxcWciLCJoYXNoZWRfZnhhX3VpZCI6ImFhYWFhYWFhYWFhYWFhYWFhYWFhYWFhYWFhYWFhYWFhIiwiaGFzaGVkX2RldmljZV9pZCI6ImJiYmJiYmJiYmJiYmJiYmJiYmJiYmJiYmJiYmJiYmJiIiwic2FsdCI6ImExYjJjMyJ9wyrPI2eeCdVSLsz64G5TrzgRanPaZIh0OXGtu2sp1_E=',
     key: 'cMnqq2iy99F0rqxnVZEh-RPUsT5f2L2yXvhvV7mBPXU=',
   }));
 
-test('the published masters give the published secrets of a node, the newest last', () => {
+test('derived node secrets match the test vectors, newest last', () => {
   const masters: NodeSecrets = { kind: 'derived', masters: ['0'.repeat(64), 'f'.repeat(64)] };
   expect(secretsOf(masters, 'https://node1.example.com')).toEqual([
     '81af20ae238d75382f387e3369d3c56cec1088dfcc947a0604f0368eadb6098f',
@@ -35,7 +35,7 @@ test('the published masters give the published secrets of a node, the newest las
   ]);
 });
 
-test('of a list, a node has its own secrets by age, and one that is not in it has none', () => {
+test('listed secrets are sorted by age, and an unlisted node has none', () => {
   const old = { since: 1, secret: 'o'.repeat(32) };
   const young = { since: 2, secret: 'y'.repeat(32) };
   const listed: NodeSecrets = { kind: 'listed', nodes: { 'https://a': [young, old] } };
@@ -43,10 +43,10 @@ test('of a list, a node has its own secrets by age, and one that is not in it ha
   expect(secretsOf(listed, 'https://b')).toEqual([]);
 });
 
-test('a secret that a storage node could not read from its list is refused', () =>
+test('rejects a secret that contains a list separator', () =>
   expect(nodeSecretsSchema.safeParse({ kind: 'shared', secrets: [`${'a'.repeat(32)},b`] }).success).toBe(false));
 
-test('a payload names the user, the key and the device as the published one does', () => {
+test('the user, key and device ids in the payload match the test vector', () => {
   const user = {
     email: '00000000000000000000000000000001@accounts.example',
     uid: 7,
@@ -71,7 +71,7 @@ test('a payload names the user, the key and the device as the published one does
   expect(tokenPayload(older, made)).toMatchObject({ fxa_kid: '0000000000042-' });
 });
 
-test("an endpoint is the service's pattern, filled in", () => {
+test("builds the endpoint from the service's pattern", () => {
   const place = { node: 'https://node1.example.com', uid: 7, service: 'sync-1.5' };
   expect(endpointOf('{node}/1.5/{uid}', place)).toBe('https://node1.example.com/1.5/7');
 });

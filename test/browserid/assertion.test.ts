@@ -1,4 +1,4 @@
-/** Assertions of every kind: those of Mozilla's libraries before us, ours before them, and what is refused. */
+/** Tests assertion verification, including interoperability with Mozilla's libraries in both directions. */
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -32,7 +32,7 @@ interface Trust {
   readonly issuerKeys: readonly unknown[];
 }
 
-/** What a relying service does with an assertion, in order. */
+/** Runs all of a relying service's checks in order. */
 function verify(text: string, { audience = AUDIENCE, now = NOW, issuerKeys }: Trust): AttestedUser {
   const backed = readBackedAssertion(text);
   const user = attestedUser(backed, { audience, now });
@@ -55,13 +55,13 @@ function faultOf(text: string, trust: Trust): string {
   }
 }
 
-describe('the published sample, made by the library of the first token server', () => {
+describe("the sample assertion from the original token server's library", () => {
   const { issuerKey, assertion } = JSON.parse(
     readFileSync(join(process.cwd(), 'test/browserid/sample-assertion.json'), 'utf8'),
   );
   const trust = { issuerKeys: [issuerKey] };
 
-  test('is accepted, with all that it says', () =>
+  test('is accepted with all its claims', () =>
     expect(verify(assertion, trust)).toMatchObject({
       email: 'test1@example.com',
       issuer: 'example.com',
@@ -72,33 +72,33 @@ describe('the published sample, made by the library of the first token server', 
         'fxa-deviceId': 'dev1',
       },
     }));
-  test('is for its audience, written with a slash or with the default port', () => {
+  test('is rejected for another host, scheme or port', () => {
     for (const audience of ['https://other.example', 'http://token.services.mozilla.com', `${AUDIENCE}:444`])
       expect(faultOf(assertion, { ...trust, audience })).toBe('audience');
   });
-  test('ends at its time, to the millisecond', () => {
+  test('expires at the exact millisecond', () => {
     expect(faultOf(assertion, { ...trust, now: 32503679999999 })).toBe('accepted');
     expect(faultOf(assertion, { ...trust, now: 32503680000000 })).toBe('expired');
   });
-  test('is refused when any character of it is another', () =>
+  test('is rejected if any character changes', () =>
     fc.assert(
       fc.property(fc.nat(assertion.length - 1), fc.constantFrom(...'aZ0-_.~'), (at, character) => {
         const changed = assertion.slice(0, at) + character + assertion.slice(at + 1);
-        // The last bits of a part may stand for nothing.
+        // The trailing bits of a base64url part can be unused.
         expect(bytesOfParts(changed) === bytesOfParts(assertion) || faultOf(changed, trust) !== 'accepted').toBe(true);
       }),
       { numRuns: 2000 },
     ));
 });
 
-/** The parts of an assertion as their bytes are, in hex. */
+/** Decodes each part of an assertion to hex. */
 const bytesOfParts = (assertion: string) =>
   assertion
     .split(/([.~])/)
     .map((part) => (/^[.~]$/.test(part) ? part : Buffer.from(part, 'base64url').toString('hex')))
     .join('');
 
-describe.each(ALGORITHMS)('signatures of %s', (algorithm: BrowserIdAlgorithm) => {
+describe.each(ALGORITHMS)('%s signatures', (algorithm: BrowserIdAlgorithm) => {
   let issuerKey: SharedKey;
   let userKey: SharedKey;
   const input = () => ({
@@ -114,13 +114,13 @@ describe.each(ALGORITHMS)('signatures of %s', (algorithm: BrowserIdAlgorithm) =>
     userKey = await createSharedKey(algorithm);
   });
 
-  test("of browserid-crypto are right to us, and under another issuer's key wrong", async () => {
+  test("from browserid-crypto verify, but not with another issuer's key", async () => {
     const assertion = await makeLibraryAssertion(input());
     expect(verify(assertion, { issuerKeys: [userKey.publicKey, issuerKey.publicKey] }).email).toBe('me@example.com');
     expect(faultOf(assertion, { issuerKeys: [userKey.publicKey] })).toBe('signature');
   });
 
-  test('of ours are right to browserid-local-verify', async () => {
+  test('from this project verify with browserid-local-verify', async () => {
     const document = { 'public-key': issuerKey.publicKey, authentication: '/sign_in', provisioning: '/provision' };
     const assertion = makeAssertion(input());
     expect(await verifyByLibrary({ assertion, audience: AUDIENCE, document })).toMatchObject({
@@ -130,7 +130,7 @@ describe.each(ALGORITHMS)('signatures of %s', (algorithm: BrowserIdAlgorithm) =>
     expect(verify(assertion, { issuerKeys: [issuerKey.publicKey] }).issuer).toBe('example.com');
   });
 
-  test("are the same to libuv's threads", async () => {
+  test('give the same results on the thread pool', async () => {
     const { certificate, assertion } = readBackedAssertion(makeAssertion(input()));
     const check = {
       certificate: certificate.signed,
@@ -144,14 +144,14 @@ describe.each(ALGORITHMS)('signatures of %s', (algorithm: BrowserIdAlgorithm) =>
   });
 });
 
-test('numbers of a key may begin with zeros', () => {
+test('key parameters may have leading zeros', () => {
   const key = createAssertionKey(`0000${'17'.repeat(16)}`);
   const parties = { issuerKey: key, userKey: key, issuer: 'example.com', email: 'me@example.com' };
   const assertion = makeAssertion({ ...parties, audience: AUDIENCE, expiresAt: NOW + 600_000 });
   expect(verify(assertion, { issuerKeys: [key.publicKey] }).email).toBe('me@example.com');
 });
 
-describe('an assertion is refused', () => {
+describe('assertion validation', () => {
   const issuerKey = createAssertionKey();
   const userKey = createAssertionKey();
   const trust = { issuerKeys: [issuerKey.publicKey] };
@@ -161,66 +161,70 @@ describe('an assertion is refused', () => {
   const bundle = (value: unknown) => Buffer.from(JSON.stringify(value)).toString('base64url');
   const none = `${bundle({ alg: 'none' })}.${assertion.split('.')[1]}.`;
 
-  test('unless it is as it should be, in either form', () => {
+  test('accepts a valid assertion in either format', () => {
     expect(faultOf(makeAssertion(good), trust)).toBe('accepted');
     expect(faultOf(bundle({ certificates: [certificate], assertion }), trust)).toBe('accepted');
   });
 
   test.each([
-    ['that is no text of the kind', 'JUNK'],
-    ['of one character', 'J'],
-    ['that is empty', ''],
-    ['of two bytes', '\u0001\u0002'],
-    ['that is an empty object', '{}'],
-    ['that is an empty bundle', bundle({})],
-    ['with a bundle that is null', bundle(null)],
-    ['with nothing signed', 'a.b.c'],
-    ['with nothing before and behind', '~'],
-    ['without the assertion', `${certificate}~`],
-    ['without a certificate', `~${assertion}`],
-    ['with a part too many', `${certificate}.x~${assertion}`],
-    ['whose claims are a list', `${signClaims([1], issuerKey)}~${assertion}`],
-    ['whose claims are not UTF-8', `${certificate}~${assertion.split('.')[0]}._w.${assertion.split('.')[2]}`],
-    ['that says it needs no signature', `${certificate}~${none}`],
-    ['without an e-mail address', makeAssertion({ ...good, claims: { principal: {} } })],
-    ['with two at signs', makeAssertion({ ...good, email: 'a@b@example.com' })],
-    ['with a key of no known kind', makeAssertion({ ...good, claims: { 'public-key': { algorithm: 'ES' } } })],
-    ['whose end is no time', makeAssertion({ ...good, claims: { exp: 'never' } })],
+    ['rejects arbitrary text', 'JUNK'],
+    ['rejects a single character', 'J'],
+    ['rejects an empty string', ''],
+    ['rejects control characters', '\u0001\u0002'],
+    ['rejects an empty object', '{}'],
+    ['rejects an empty bundle', bundle({})],
+    ['rejects a null bundle', bundle(null)],
+    ['rejects an invalid JWS', 'a.b.c'],
+    ['rejects a lone separator', '~'],
+    ['rejects a missing assertion', `${certificate}~`],
+    ['rejects a missing certificate', `~${assertion}`],
+    ['rejects an extra JWS part', `${certificate}.x~${assertion}`],
+    ['rejects claims that are an array', `${signClaims([1], issuerKey)}~${assertion}`],
+    ['rejects claims that are not UTF-8', `${certificate}~${assertion.split('.')[0]}._w.${assertion.split('.')[2]}`],
+    ['rejects alg none', `${certificate}~${none}`],
+    ['rejects a missing email address', makeAssertion({ ...good, claims: { principal: {} } })],
+    ['rejects an address with two at signs', makeAssertion({ ...good, email: 'a@b@example.com' })],
+    ['rejects an unknown key algorithm', makeAssertion({ ...good, claims: { 'public-key': { algorithm: 'ES' } } })],
+    ['rejects a non-numeric expiry', makeAssertion({ ...good, claims: { exp: 'never' } })],
   ])('%s', (_what, text) => expect(faultOf(text, trust)).toBe('malformed'));
 
   test.each([
-    ['chain', 'with a chain of certificates', `${certificate}~${certificate}~${assertion}`],
-    ['audience', 'for a path', makeAssertion({ ...good, audience: `${AUDIENCE}/path` })],
+    ['chain', 'a certificate chain', `${certificate}~${certificate}~${assertion}`],
+    ['audience', 'an audience with a path', makeAssertion({ ...good, audience: `${AUDIENCE}/path` })],
     [
       'audience',
-      'for a user of the audience',
+      'an audience with a username',
       makeAssertion({ ...good, audience: 'https://me@token.services.mozilla.com' }),
     ],
-    ['expired', 'that is old', makeAssertion({ ...good, expiresAt: NOW - 1 })],
-    ['expired', 'whose certificate is old', makeAssertion({ ...good, claims: { exp: NOW - 1 } })],
-    ['expired', 'from the future', makeAssertion({ ...good, claims: { iat: NOW + 11_000 } })],
-    ['signature', 'whose certificate another signed', makeAssertion({ ...good, issuerKey: userKey })],
-    ['signature', 'whose key is another', makeAssertion({ ...good, claims: { 'public-key': issuerKey.publicKey } })],
+    ['expired', 'an expired assertion', makeAssertion({ ...good, expiresAt: NOW - 1 })],
+    ['expired', 'an expired certificate', makeAssertion({ ...good, claims: { exp: NOW - 1 } })],
+    ['expired', 'a certificate issued in the future', makeAssertion({ ...good, claims: { iat: NOW + 11_000 } })],
+    ['signature', 'a certificate signed by another key', makeAssertion({ ...good, issuerKey: userKey })],
     [
       'signature',
-      'with a key of a size that nobody uses',
+      'a certificate for another key',
+      makeAssertion({ ...good, claims: { 'public-key': issuerKey.publicKey } }),
+    ],
+    [
+      'signature',
+      'an unsupported key size',
       makeAssertion({ ...good, claims: { 'public-key': { ...userKey.publicKey, q: 'ff'.repeat(8) } } }),
     ],
     [
       'signature',
-      'with a key whose exponent is huge',
+      'a huge exponent',
       makeAssertion({
         ...good,
         claims: { 'public-key': { algorithm: 'RS', n: `1${'3'.repeat(616)}`, e: '9'.repeat(600) } },
       }),
     ],
-  ])('as %s: one %s', (fault, _what, text) => expect(faultOf(text, trust)).toBe(fault));
+  ])('reports %s for %s', (fault, _what, text) => expect(faultOf(text, trust)).toBe(fault));
 
-  test('but one from a clock a little ahead is not', () =>
+  test('tolerates small clock skew', () =>
     expect(faultOf(makeAssertion({ ...good, claims: { iat: NOW + 9000 } }), trust)).toBe('accepted'));
 
-  test('and whole numbers that no `number` can hold arrive whole', () => {
-    // As other signers write it: JSON.stringify has no way to.
+  test('preserves integers above 2^53', () => {
+    // Edit the JSON text, because JSON.stringify cannot write such an integer.
     const [header, payload = '', signature] = certificate.split('.');
     const text = Buffer.from(payload, 'base64url').toString().replace('{', '{"fxa-generation":9223372036854775807,');
     const long = `${header}.${Buffer.from(text).toString('base64url')}.${signature}`;

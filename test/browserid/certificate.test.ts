@@ -1,4 +1,4 @@
-/** What a certificate says, claim by claim. */
+/** Tests the claims and encoding of BrowserID certificates. */
 
 import { expect, test } from '@jest/globals';
 import { certificatePayload, certificateSigningInput } from '../../app/browserid/certificate.ts';
@@ -16,7 +16,7 @@ const INPUT = {
   durationMs: 21_600_000,
 };
 
-test('a certificate says these things, in these units, and nothing else', () =>
+test('a certificate has exactly the expected claims and units', () =>
   expect(certificatePayload(INPUT, NOW)).toEqual({
     iss: 'accounts.example:9000',
     iat: 1_699_999_990_000,
@@ -31,16 +31,16 @@ test('a certificate says these things, in these units, and nothing else', () =>
     'fxa-keysChangedAt': 1_600_000_000_000,
   }));
 
-test('a session without a device says so by null', () =>
+test('the device id is null for a session without a device', () =>
   expect(certificatePayload({ ...INPUT, deviceId: null }, NOW)).toHaveProperty('fxa-deviceId', null));
 
-test('a certificate for no time at all has ended when it is made', () =>
+test('a certificate with zero duration expires immediately', () =>
   expect(certificatePayload({ ...INPUT, durationMs: 0 }, NOW)).toMatchObject({
     iat: 1_699_999_990_000,
     exp: 1_700_000_000_000,
   }));
 
-test('what is signed is header and payload in base64url, in UTF-8, without padding', () =>
+test('the signing input is the UTF-8 header and payload in unpadded base64url', () =>
   expect(certificateSigningInput('k', { name: 'é?>' })).toBe(
     'eyJhbGciOiJSUzI1NiIsImtpZCI6ImsifQ.eyJuYW1lIjoiw6k_PiJ9',
   ));

@@ -1,4 +1,4 @@
-/** Which public keys of clients are signed, and which are refused. */
+/** Tests validation of client public keys. */
 
 import { describe, expect, test } from '@jest/globals';
 import { clientPublicKey, missingKeyMember } from '../../app/browserid/public-key.ts';
@@ -12,7 +12,7 @@ const DSA = {
   g: 'c5'.repeat(128),
 } as const;
 
-describe('a key is taken as it is', () => {
+describe('accepts a key unchanged', () => {
   test.each([
     ['RSA with decimal numbers', RSA],
     ['RSA with numbers in base64url', { algorithm: 'RS', n: 'ofgWCu_jyb-lzo0tZ', e: 'AQAB' }],
@@ -22,15 +22,15 @@ describe('a key is taken as it is', () => {
   ])('%s', (_name, key) => expect(clientPublicKey.parse(key)).toEqual(key));
 });
 
-describe('a key is refused', () => {
+describe('rejects a key', () => {
   test.each([
     ['of another algorithm', { ...RSA, algorithm: 'ES' }],
     ['without an algorithm', { n: '1', e: '3' }],
-    ['with a member that no key has', { ...RSA, d: '1' }],
-    ['with a number that is no text', { ...RSA, e: 65_537 }],
+    ['with an unknown field', { ...RSA, d: '1' }],
+    ['with a number that is not a string', { ...RSA, e: 65_537 }],
     ['with an empty number', { ...RSA, e: '' }],
     ['with a number longer than any key needs', { ...RSA, n: '9'.repeat(1301) }],
-    ['with a number that holds other characters', { ...RSA, n: '1<script>' }],
+    ['with invalid characters in a number', { ...RSA, n: '1<script>' }],
     ['that is a list', [RSA]],
     ['that is null', null],
   ])('%s', (_name, key) => expect(clientPublicKey.safeParse(key).success).toBe(false));
@@ -45,6 +45,4 @@ test.each([
   [{ ...DSA, p: undefined }, 'p'],
   [{ ...DSA, q: undefined, g: undefined }, 'q'],
   [{ ...DSA, g: undefined }, 'g'],
-] as const)('of %j the first member that is missing is told: %s', (key, member) =>
-  expect(missingKeyMember(key)).toBe(member),
-);
+] as const)('the first missing field of %j is %s', (key, member) => expect(missingKeyMember(key)).toBe(member));

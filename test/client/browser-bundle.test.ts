@@ -1,13 +1,13 @@
-/** The client library as a browser gets it: bundled, and run in a world that has nothing of Node's. */
+/** Bundles the client library and runs it in a VM context without Node globals. */
 
 import { createContext, runInContext } from 'node:vm';
 import { expect, test } from '@jest/globals';
 import { build } from 'esbuild';
 
-/** All that the library may find there; a page without TLS has no WebCrypto but random numbers. */
+/** The only globals that the library may use. A page without TLS has no WebCrypto apart from getRandomValues. */
 const BROWSER_GLOBALS = { TextEncoder, URL, AbortSignal, btoa, setTimeout };
 
-test('the client library bundles for browsers and runs with what they have', async () => {
+test('the client library bundles for browsers and runs with browser globals only', async () => {
   const { outputFiles } = await build({
     stdin: {
       contents: `export { createAccountsClient } from './app/client/client.ts';

@@ -1,4 +1,4 @@
-/** The client's signatures before an independent Hawk server. */
+/** Verifies the client's Hawk signatures with @hapi/hawk. */
 
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ const hapiHawk = createRequire(join(process.cwd(), 'package.json'))('@hapi/hawk'
 const TOKEN = 'a0'.repeat(32);
 const { id, hawkKey } = deriveTokenKeys('sessionToken', TOKEN);
 
-/** What the client sends for a device, to a service below a path. */
+/** Captures the client's device registration request to a service with a path prefix. */
 const sent = async (name: string) => {
   const requests: { url: string; headers: Record<string, string>; payload: string }[] = [];
   const client = createAccountsClient({
@@ -52,19 +52,19 @@ const check = ({ url, headers, payload }: Awaited<ReturnType<typeof sent>>) =>
   );
 
 describe('a signed request', () => {
-  test('with a payload beyond ASCII is accepted, below the path of the public URL', async () => {
+  test('verifies with a non-ASCII payload and a path prefix', async () => {
     const request = await sent('Läptop 💻');
     expect(request.url).toBe('https://accounts.example.org/below/v1/account/device');
     await expect(check(request)).resolves.toMatchObject({ credentials: { id } });
   });
 
-  test('with another payload is refused', async () => {
+  test('is rejected if the payload changes', async () => {
     const request = await sent('Laptop');
     const changed = { ...request, payload: request.payload.replace('Laptop', 'laptop') };
     await expect(check(changed)).rejects.toThrow('Bad payload hash');
   });
 
-  test('for another path is refused', async () => {
+  test('is rejected if the path changes', async () => {
     const request = await sent('Laptop');
     await expect(check({ ...request, url: `${request.url}/destroy` })).rejects.toThrow('Bad mac');
   });

@@ -1,4 +1,4 @@
-/** The key of Firefox Sync: held to a vector that a real Firefox has accepted, and readable by its browser alone. */
+/** Tests Sync key derivation against a vector that Firefox has accepted, and the key's encryption for the browser. */
 
 import { expect, test } from '@jest/globals';
 import { compactDecrypt, exportJWK, generateKeyPair, importJWK } from 'jose';
@@ -18,7 +18,7 @@ const BROWSER = {
 };
 const encode = (value: unknown) => Buffer.from(JSON.stringify(value)).toString('base64url');
 
-test('kB and its age give the key and the key id that Firefox derives', () => {
+test('derives the same key and key id as Firefox', () => {
   const kB = 'eaf9570b7219a4187d3d6bf3cec2770c2e0719b7cc0dfbb38243d6f1881675e9';
   const keysChangedAt = 1_510_726_317_123;
   expect(deriveSyncKey({ kB, keysChangedAt })).toEqual(KEY);
@@ -26,8 +26,8 @@ test('kB and its age give the key and the key id that Firefox derives', () => {
   expect(deriveSyncKey({ kB, keysChangedAt, scope })).toEqual({ ...KEY, scope });
 });
 
-test('the browser that asked for it reads the key, and nobody else', async () => {
-  // Browsers send members that no importer takes.
+test('only the requesting browser can decrypt the key', async () => {
+  // Browsers send extra fields that would make the key import fail.
   const keysJwk = encode({ ...BROWSER, ext: true, key_ops: ['deriveKey'] });
   const jwe = await encryptForBrowser([KEY], keysJwk);
   expect(jwe.length).toBeLessThan(1024);

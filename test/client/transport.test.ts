@@ -1,4 +1,4 @@
-/** What the client does when it is refused, held off or not answered; the service is a real one, on a clock that the test sets. */
+/** Tests the client's retries and error handling against a real service with a fake clock. */
 
 import { randomBytes } from 'node:crypto';
 import { createServer, type RequestListener } from 'node:http';
@@ -13,7 +13,7 @@ const PASSWORD = 'pässwörd';
 const address = () => `${randomBytes(6).toString('hex')}@example.org`;
 
 let accounts: AccountsService;
-/** The paths asked for since the test began. */
+/** The paths requested in the current test. */
 let asked: string[] = [];
 let waits: number[] = [];
 
@@ -26,7 +26,7 @@ afterEach(() => {
   waits = [];
 });
 
-/** A client of the service within this process. While it waits the clock goes on. */
+/** Creates a client for the in-process service. Its retry delays advance the fake clock. */
 const clientOf = (options: Partial<AccountsClientOptions> = {}) =>
   createAccountsClient({
     url: PUBLIC_URL,
@@ -54,7 +54,7 @@ const signUp = async (email = address()) => ({
   ...(await clientOf().createAccount({ email, password: PASSWORD, preVerified: true })),
 });
 
-/** Makes the stretcher refuse so many times. */
+/** Makes the next `times` password hashes fail as busy. */
 const makeStretcherBusy = (times: number): void => {
   const { stretcher } = accounts.service;
   const { stretch } = stretcher;
@@ -73,7 +73,7 @@ const makeStretcherBusy = (times: number): void => {
 
 describe('a client whose clock is wrong', () => {
   test.each([-3_600_000, 3_600_000])(
-    'by %i ms takes the time of the service, asks once more, and keeps it',
+    'by %i ms adopts the server time, retries once and keeps the offset',
     async (wrongMs) => {
       const { sessionToken, email } = await signUp();
       asked = [];
@@ -85,7 +85,7 @@ describe('a client whose clock is wrong', () => {
     },
   );
 
-  test('and that jumps at every look is refused after one more try', async () => {
+  test('and keeps jumping fails after one retry', async () => {
     const { sessionToken } = await signUp();
     asked = [];
     let looks = 0;
@@ -98,15 +98,15 @@ describe('a client whose clock is wrong', () => {
   });
 });
 
-describe('a client that is held off', () => {
-  test('logs in after the time that a busy service asks for', async () => {
+describe('a throttled client', () => {
+  test('retries a login after the requested delay', async () => {
     const { email, uid } = await signUp();
     makeStretcherBusy(2);
     expect(await clientOf().login({ email, password: PASSWORD })).toMatchObject({ uid });
     expect(waits).toEqual([5000, 5000]);
   });
 
-  test('gives up after the tries that it was given', async () => {
+  test('stops after the maximum number of retries', async () => {
     const { email } = await signUp();
     asked = [];
     makeStretcherBusy(3);
@@ -115,7 +115,7 @@ describe('a client that is held off', () => {
     expect(asked).toHaveLength(3);
   });
 
-  test('does not make an account twice, for it cannot know that it was not made', async () => {
+  test('does not retry account creation, which may have succeeded', async () => {
     makeStretcherBusy(1);
     const created = clientOf().createAccount({ email: address(), password: PASSWORD });
     await expect(created).rejects.toMatchObject({ errno: 201 });
@@ -123,7 +123,7 @@ describe('a client that is held off', () => {
     expect(waits).toEqual([]);
   });
 
-  test('is told at once to come back in a quarter of an hour', async () => {
+  test('fails immediately if the requested delay is 15 minutes', async () => {
     const client = clientOf();
     const ask = () => client.accountExists(address());
     for (let times = 0; times < 5; times += 1) expect(await ask()).toBe(false);
@@ -131,14 +131,14 @@ describe('a client that is held off', () => {
     expect(waits).toEqual([]);
   });
 
-  test('waits for that long when it may', async () => {
+  test('waits 15 minutes if its configuration allows', async () => {
     expect(await clientOf({ retryAfterMsMax: 900_000 }).accountExists(address())).toBe(false);
     expect(waits).toEqual([900_000]);
   });
 });
 
-describe('a refusal', () => {
-  test('says why by its number, its name and what else it tells', async () => {
+describe('an API error', () => {
+  test('has an errno, a name and extra fields', async () => {
     const { email } = await signUp();
     const error = await clientOf()
       .login({ email, password: 'another' })
@@ -147,7 +147,7 @@ describe('a refusal', () => {
     expect(String(error)).toBe('AccountsError: Incorrect password');
   });
 
-  test('of another case is answered with the stored one, and the typed one is told too', async () => {
+  test('for incorrect email case triggers a retry with the stored spelling', async () => {
     const { email, uid } = await signUp();
     asked = [];
     expect(await clientOf().login({ email: email.toUpperCase(), password: PASSWORD })).toMatchObject({ uid });
@@ -156,7 +156,7 @@ describe('a refusal', () => {
     await expect(clientOf().login({ email, password: PASSWORD })).rejects.toMatchObject({ errno: 102 });
   });
 
-  test('of a changed request is a bad MAC', async () => {
+  test('for a request signed for another host is a bad MAC', async () => {
     const { sessionToken } = await signUp();
     const client = createAccountsClient({
       url: 'http://elsewhere.example:9000',
@@ -173,8 +173,8 @@ describe('a refusal', () => {
   });
 });
 
-describe('what is no answer of the service', () => {
-  /** Asks something that listens on a free port. */
+describe('NetworkError', () => {
+  /** Sends a request to a temporary local server. */
   const ask = async (listener: RequestListener, options: Partial<AccountsClientOptions> = {}) => {
     const server = createServer(listener);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -188,27 +188,27 @@ describe('what is no answer of the service', () => {
     }
   };
 
-  test('is a NetworkError: a page of a proxy', () =>
+  test('is thrown for a proxy error page', () =>
     expect(ask((_request, response) => response.writeHead(502).end('<html>'))).rejects.toThrow(NetworkError));
 
-  test('is a NetworkError: JSON without an errno', () =>
+  test('is thrown for JSON without an errno', () =>
     expect(ask((_request, response) => response.writeHead(502).end('{"message":"no"}'))).rejects.toThrow(
-      'the answer was 502 without an errno',
+      'the response had status 502 but no errno',
     ));
 
-  test('is a NetworkError: a redirect, which is not followed', () =>
+  test('is thrown for a redirect, which is not followed', () =>
     expect(ask((_request, response) => response.writeHead(302, { location: '/elsewhere' }).end())).rejects.toThrow(
       NetworkError,
     ));
 
-  test('is a NetworkError: silence, after the time-out', () =>
-    expect(ask(() => undefined, { timeoutMs: 50 })).rejects.toThrow('the service did not answer'));
+  test('is thrown on timeout', () =>
+    expect(ask(() => undefined, { timeoutMs: 50 })).rejects.toThrow('the service did not respond'));
 
-  test('is a NetworkError: half an answer', () =>
+  test('is thrown for a truncated response', () =>
     expect(
       ask((_request, response) => response.writeHead(200, { 'content-length': 100 }).write('{'), { timeoutMs: 50 }),
     ).rejects.toThrow(NetworkError));
 
-  test('is a NetworkError: nobody there', () =>
+  test('is thrown if the connection is refused', () =>
     expect(createAccountsClient({ url: 'http://127.0.0.1:1' }).supportDocument()).rejects.toThrow(NetworkError));
 });

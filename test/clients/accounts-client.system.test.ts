@@ -1,4 +1,7 @@
-/** Our own client, every method of it, against the real box; its certificates before an independent verifier. Slow: real scrypt. */
+/**
+ * Runs the client library against a real box, and checks certificates with an independent verifier. Slow because it
+ * uses real scrypt.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -39,7 +42,7 @@ const signUp = async () => {
 
 describe('an account', () => {
   test(
-    'is made with keys, told about, activated by mail, profiled, and ended',
+    'is created with keys, verified by email, queried and deleted',
     async () => {
       const email = address();
       expect(await client().accountExists(email)).toBe(false);
@@ -72,7 +75,7 @@ describe('an account', () => {
   );
 
   test(
-    'is locked and opened by mail; its session works all the while',
+    'is locked and unlocked by email while its session stays valid',
     async () => {
       const { email, uid, sessionToken } = await signUp();
       await expect(client().sendUnlockCode(email)).rejects.toMatchObject({ errno: 122 });
@@ -89,7 +92,7 @@ describe('an account', () => {
 
 describe('a password', () => {
   test(
-    'is changed: the keys stay, the session is replaced, and so it is from another case of the address',
+    'change keeps the keys and replaces the session, even with a different email case',
     async () => {
       const { email, sessionToken } = await signUp();
       const opened = await client().login({ email, password: PASSWORD, keys: true });
@@ -111,7 +114,7 @@ describe('a password', () => {
   );
 
   test(
-    'is reset by mail: kA stays, kB is new, and wrong codes do not revoke a link',
+    'reset keeps kA and replaces kB, and wrong codes do not revoke the link',
     async () => {
       const { email } = await signUp();
       const before = await client().login({ email, password: PASSWORD, keys: true });
@@ -126,7 +129,7 @@ describe('a password', () => {
       expect(await client().forgotStatus(spent.passwordForgotToken)).toMatchObject({ tries: 0 });
 
       const { passwordForgotToken, ttl, codeLength, tries } = await client().sendForgotCode(email);
-      // The time that is left, which is less on a busy host.
+      // The remaining time is lower on a busy host.
       expect({ ttl, codeLength, tries }).toEqual({ ttl: expect.closeTo(3600, -2), codeLength: 16, tries: 3 });
       const { code } = await mailOf(email, 2);
       await client().resendForgotCode(passwordForgotToken, email);
@@ -147,7 +150,7 @@ describe('a password', () => {
 
 describe('sessions and devices', () => {
   test(
-    'a session ends another of its account, and none of a stranger',
+    'a session can revoke other sessions only of its own account',
     async () => {
       const mine = await signUp();
       const other = await client().login({ email: mine.email, password: PASSWORD });
@@ -164,10 +167,10 @@ describe('sessions and devices', () => {
   );
 
   test(
-    'a device is registered, changed, listed on each session as what it is to it, told things, and ended',
+    'a device can be registered, updated, listed and removed',
     async () => {
       const { email, sessionToken } = await signUp();
-      // The service tells this device of changes: its push service must be nobody's.
+      // The service will push to this device, so use a host that cannot resolve.
       const { id } = await client().putDevice(sessionToken, {
         name: 'Läptop',
         type: 'desktop',
@@ -202,7 +205,7 @@ describe('sessions and devices', () => {
   });
 });
 
-describe('a certificate, before the verifier that relying services use', () => {
+describe('a certificate, checked by the verifier that relying services use,', () => {
   const verify = (assertion: string, options: { audience?: string; now?: Date } = {}) =>
     new Promise((resolve, reject) =>
       openVerifier().verify(
@@ -210,7 +213,7 @@ describe('a certificate, before the verifier that relying services use', () => {
           assertion,
           audience: AUDIENCE,
           ...options,
-          // The verifier asks https://issuer/, which a box on loopback has not; all else is its own.
+          // The verifier fetches https://issuer/, but a local box serves only HTTP. Nothing else is stubbed.
           httpRequest: (domain, path, answer) => {
             fetch(`http://${domain}${path}`).then(async (response) =>
               answer(null, response.status, Object.fromEntries(response.headers), await response.text()),
@@ -229,7 +232,7 @@ describe('a certificate, before the verifier that relying services use', () => {
   };
 
   test(
-    'backs an assertion of its owner for the audience that it names, and no other, and for no longer than it says',
+    'backs an assertion only for its audience and until it expires',
     async () => {
       const { account, pair, certificate } = await certify();
       const { host } = new URL(box.accountsUrl);
@@ -253,7 +256,7 @@ describe('a certificate, before the verifier that relying services use', () => {
   );
 
   test(
-    'backs nothing that another key signed, and nothing once it is changed',
+    'is rejected with another user key or modified claims',
     async () => {
       const { pair, certificate } = await certify();
       const statement = { certificate, audience: AUDIENCE, expiresAt: Date.now() + 60_000 };
@@ -269,7 +272,7 @@ describe('a certificate, before the verifier that relying services use', () => {
   );
 });
 
-test('none of all that stands in the logs', () => {
+test('no secrets from these tests appear in the logs', () => {
   expect(box.logs()).toContain('/v1/account/login');
   expect(leakedSecrets(box.logs(), told)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** The clients that people have: three generations of fxa-js-client, unchanged, against the real box. Slow: real scrypt. */
+/** Runs three unmodified versions of fxa-js-client against a real box. Slow because it uses real scrypt. */
 
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { createRequire } from 'node:module';
@@ -19,7 +19,7 @@ interface JsKeys {
   readonly kA: string;
   readonly kB: string;
 }
-/** What the three generations have in common; the newer ones have the devices too. */
+/** The API shared by all three versions. Only the newer ones have the device methods. */
 interface JsClient {
   signUp(email: string, password: string, options?: object): Promise<JsSession>;
   signIn(email: string, password: string, options?: object): Promise<JsSession>;
@@ -48,7 +48,7 @@ const require = createRequire(join(process.cwd(), 'package.json'));
 const CLIENTS = ['fxa-js-client-0.1', 'fxa-js-client-1.0.8', 'fxa-js-client-1.0.25'] as const;
 const HASH_MS = 60_000;
 const PASSWORD = 'pässwörd of a real client';
-/** Of the sign-up, its end, the change of the password, and two of the reset. */
+/** One each for sign-up, verification and password change, and two for the reset. */
 const MAILS_UP_TO_RESET = 5;
 
 let box: TestBox;
@@ -60,14 +60,14 @@ afterAll(async () => {
   await box?.stop();
 }, 60_000);
 
-/** Each test goes on with the account and the sessions of the one before: a password costs more to stretch than all else here. */
+/** Each test reuses the previous test's account and sessions, because password hashing dominates the run time. */
 describe.each(CLIENTS)('%s', (name) => {
   const Client = require(name) as new (url: string, config?: object) => JsClient;
   const client = () => new Client(`${box.accountsUrl}/v1`);
   const codeIn = (html: string, member: string) => new RegExp(`${member}=([A-Za-z0-9]+)`).exec(html)?.[1] ?? '';
   const mixed = `Ana.${randomBytes(6).toString('hex')}@Restmail.test`;
   const lower = mixed.toLowerCase();
-  /** Who signed up with capitals mostly leaves them out later. One client has it the other way round. */
+  /** Users who sign up with capitals usually omit them later. One client tests the reverse. */
   const [email, inOtherCase] = name === 'fxa-js-client-1.0.8' ? [lower, mixed] : [mixed, lower];
   addresses.push(email);
   let first: JsSession;
@@ -75,11 +75,11 @@ describe.each(CLIENTS)('%s', (name) => {
   let keys: JsKeys;
 
   test(
-    'signs up with keys, verifies by mail, and the keys of a later login are the same',
+    'signs up, verifies by email, and gets the same keys on a later login',
     async () => {
       first = await client().signUp(email, PASSWORD, { keys: true, service: 'sync' });
       expect(await client().recoveryEmailStatus(first.sessionToken)).toMatchObject({ verified: false });
-      // The oldest client gives the unwrapping key only at login.
+      // The oldest client returns the unwrapping key only at login.
       const { keyFetchToken, unwrapBKey = '0'.repeat(64) } = first;
       await expect(client().accountKeys(keyFetchToken, unwrapBKey)).rejects.toMatchObject({ errno: 104 });
       const mail = await lastMailOf(box.mailUrl, email);
@@ -95,12 +95,12 @@ describe.each(CLIENTS)('%s', (name) => {
     HASH_MS,
   );
 
-  test('is told of an address that has an account already, and of one that has none', async () => {
+  test('gets errors for a duplicate sign-up and an unknown account', async () => {
     await expect(client().signUp(email, PASSWORD)).rejects.toMatchObject({ errno: 101 });
     await expect(client().signIn(`x${email}`, PASSWORD)).rejects.toMatchObject({ errno: 102 });
   });
 
-  test('has its public key signed', async () => {
+  test('gets a certificate for its public key', async () => {
     const { n = '', e = '' } = generateKeyPairSync('rsa', { modulusLength: 2048 }).publicKey.export({ format: 'jwk' });
     const { cert } = await client().certificateSign(second.sessionToken, { algorithm: 'RS', n, e }, 60_000);
     const [, payload = ''] = cert.split('.');
@@ -113,7 +113,7 @@ describe.each(CLIENTS)('%s', (name) => {
     });
   });
 
-  test('registers, renames, lists and destroys a device, as far as its generation knows of devices', async () => {
+  test('registers, renames, lists and destroys a device, if this version supports devices', async () => {
     const { sessionToken } = first;
     const { accountDevices, deviceRegister, deviceUpdate, deviceList, deviceDestroy } = client();
     if (deviceRegister === undefined || deviceUpdate === undefined) {
@@ -131,7 +131,7 @@ describe.each(CLIENTS)('%s', (name) => {
   });
 
   test(
-    'keeps kB over a change of the password with the address in another case, and every older session ends',
+    'keeps kB and revokes old sessions on a password change with a different email case',
     async () => {
       await client().passwordChange(inOtherCase, PASSWORD, 'the new password', { keys: true });
       await expect(client().sessionStatus(second.sessionToken)).rejects.toMatchObject({ errno: 110 });
@@ -143,7 +143,7 @@ describe.each(CLIENTS)('%s', (name) => {
   );
 
   test(
-    'resets a forgotten password by mail, with the address in another case: kA stays, kB is new, and either case leads in',
+    'keeps kA and replaces kB on a reset with a different email case, and signs in with either case',
     async () => {
       const { passwordForgotToken } = await client().passwordForgotSendCode(inOtherCase, { service: 'sync' });
       await client().passwordForgotResendCode(inOtherCase, passwordForgotToken);
@@ -167,7 +167,7 @@ describe.each(CLIENTS)('%s', (name) => {
   );
 
   test(
-    'changes the password with the address in the case that it was not set with, and is let in by the other',
+    'changes the password with one email case and signs in with the other',
     async () => {
       await client().passwordChange(email, 'the password after', 'the next password');
       second = await client().signIn(inOtherCase, 'the next password');
@@ -177,7 +177,7 @@ describe.each(CLIENTS)('%s', (name) => {
   );
 
   test(
-    'ends a session and an account, and what is ended stays so',
+    'permanently destroys a session and an account',
     async () => {
       await client().sessionDestroy(second.sessionToken);
       await expect(client().sessionStatus(second.sessionToken)).rejects.toMatchObject({ errno: 110 });
@@ -191,7 +191,7 @@ describe.each(CLIENTS)('%s', (name) => {
   );
 });
 
-test('of the addresses, tokens, keys, codes and passwords of these clients none stands in the logs', async () => {
+test('no addresses, tokens, keys, codes or passwords appear in the logs', async () => {
   const codes: string[] = [];
   for (const email of addresses)
     for (const { headers } of await mailsOf(box.mailUrl, email, 0))

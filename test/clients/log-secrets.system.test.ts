@@ -1,4 +1,7 @@
-/** What the logs say when things go wrong: requests that are broken, and parts of the service that are gone. Slow: real scrypt, and waits. */
+/**
+ * Checks that malformed requests and service outages leak no secrets into the logs. Slow because it uses real scrypt
+ * and timeouts.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
@@ -23,13 +26,13 @@ afterAll(async () => {
 }, STEP_MS);
 
 const client = () => createAccountsClient({ url: box.accountsUrl, retriesMax: 0 });
-/** What it sends is worth a session to whoever reads it. */
+/** This client's Authorization header is enough to hijack the session. */
 const bearerClient = () => createAccountsClient({ url: box.accountsUrl, retriesMax: 0, fetch: bearerFetch(fetch) });
 const address = () => `${randomBytes(6).toString('hex')}@restmail.test`;
 const post = (path: string, body: string, headers: Record<string, string> = {}) =>
   fetch(box.accountsUrl + path, { method: 'POST', body, headers: { 'content-type': 'application/json', ...headers } });
 
-/** Holds a process still while something is asked for that needs it. */
+/** Suspends a service's processes while a request runs. */
 const holding = async (role: string, ask: () => Promise<unknown>): Promise<void> => {
   const found = (await box.processes()).filter(({ command }) => command.includes(`/${role}.js`));
   expect(found.length).toBeGreaterThan(0);
@@ -44,7 +47,7 @@ const without = (role: string, ask: () => Promise<unknown>): Promise<void> =>
   holding(role, () => expect(ask()).rejects.toMatchObject({ errno: 201 }));
 
 test(
-  'broken requests and lost neighbours are told of in the logs, and nothing that was said in confidence',
+  'malformed requests and outages are logged without secrets',
   async () => {
     const email = address();
     const { uid, sessionToken } = await client().createAccount({ email, password: PASSWORD });
@@ -71,7 +74,7 @@ test(
     expect(statusCodes).toEqual([400, 400, 400, 400, 404, 400, 400, 401, 400, 401, 401, 413, 415]);
     await sendRaw(`GET /v1/${email} HTTP/9.9\r\nAuthorization: ${sessionToken}\r\n\r\n`);
 
-    // A mail waits for its server, and nobody waits for the mail.
+    // The email is queued, so the request succeeds without the mail server.
     await holding('mail-sink', () => client().sendForgotCode(email));
     await without('dbwriter', () => client().createAccount({ email: address(), password: PASSWORD }));
     await without('dbwriter', () => bearerClient().putDevice(sessionToken, { name: 'Laptop', type: 'desktop' }));
@@ -82,13 +85,13 @@ test(
       await without('keysigner', () => one.signCertificate(sessionToken, { publicKey, durationMs: 1000 }));
 
     const logs = box.logs();
-    expect(logs).toContain('answered that a part of the service is unavailable');
+    expect(logs).toContain('returned 503: a dependency is unavailable');
     expect(leakedSecrets(logs, [PASSWORD, code])).toEqual([]);
   },
   STEP_MS,
 );
 
-/** Sends bytes that are no HTTP, and waits for the end of the connection. */
+/** Sends invalid HTTP and waits for the connection to close. */
 function sendRaw(text: string): Promise<void> {
   const { hostname, port } = new URL(box.accountsUrl);
   return new Promise((resolve) => {

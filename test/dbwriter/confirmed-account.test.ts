@@ -1,4 +1,4 @@
-/** A region that is behind knows an older row of an account: no password is called wrong, nor moved, by that row alone. */
+/** Tests that a lagging region never rejects a password based only on its stale account row. */
 
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -20,14 +20,14 @@ const EMAIL = 'somebody@example.org';
 const OTHER_BYTES = Buffer.alloc(32, 3);
 
 let fixture: StoreFixture;
-/** What the region knows; undefined: what all regions know. */
+/** The stale local row, or undefined if the region is up to date. */
 let older: SealedAccountRecord | undefined;
 let olderByUid: SealedAccountRecord | undefined;
 let confirmations: number;
-/** No other region answers. */
+/** Makes cross-region reads fail. */
 let unreachable: boolean;
 
-/** The store of a region that is behind with one account. */
+/** Wraps a store so that local reads return the stale row. */
 function lagging(store: AccountStore): AccountStore {
   const steps: Pick<AccountStore, 'sealedAccountByUid' | 'sealedAccountByEmail' | 'confirmedAccount'> = {
     sealedAccountByUid: async (...asked) => olderByUid ?? store.sealedAccountByUid(...asked),
@@ -70,7 +70,7 @@ const login = async (password: string, { uid, authSalt }: Pick<SealedAccountReco
     wantsKeys: false,
     request: CONTEXT,
   });
-/** Changes the password, and leaves the region with the row from before. */
+/** Changes the password and leaves the local region with the old row. */
 const changePassword = async (from: string, to: string) => {
   const before = await stored();
   const evidence = { uid: before.uid, email: EMAIL, request: CONTEXT };
@@ -92,27 +92,27 @@ const changePassword = async (from: string, to: string) => {
   older = before;
   return { before, after };
 };
-/** The account's row with the verifier of no password, under the same salt. */
+/** Returns the row with the same salt but a verifier that matches no password. */
 const withOtherVerifier = (account: SealedAccountRecord): SealedAccountRecord => {
   const secrets = { kA: OTHER_BYTES, wrapWrapKb: OTHER_BYTES, verifyHash: OTHER_BYTES };
   const random = (bytes: number) => Buffer.alloc(bytes, 1);
   return { ...account, sealedSecrets: sealSecrets(secrets, account, { keyring: TEST_KEYRING, random }) };
 };
 
-test('a right password opens a session without a question to other regions', async () => {
+test('a correct password needs no cross-region read', async () => {
   const account = await signUp('first');
   expect((await login('first', account)).outcome).toBe('session');
   expect(confirmations).toBe(0);
 });
 
-test('the right password of the confirmed row is right, whatever the older row says', async () => {
+test('accepts a password that matches the confirmed row but not the stale row', async () => {
   const account = await signUp('first');
   older = withOtherVerifier(account);
   expect((await login('first', account)).outcome).toBe('session');
   expect(confirmations).toBe(1);
 });
 
-test('the new password under the new salt is right where only the old salt is known, and its session lives', async () => {
+test('accepts the new password and issues a valid session while the local row has the old salt', async () => {
   await signUp('first');
   fixture.clock.now += 1000;
   const { after } = await changePassword('first', 'second');
@@ -122,17 +122,17 @@ test('the new password under the new salt is right where only the old salt is kn
   expect((await fixture.writer.destroySession({ proof, request: CONTEXT })).outcome).toBe('destroyed');
 });
 
-test('a password stretched with the old salt is told the salt that all regions know, and that is right at the second time', async () => {
+test('a hash with the old salt returns the current salt, and the retry succeeds', async () => {
   await signUp('first');
   const { before, after } = await changePassword('first', 'second');
-  // By the older row this one is simply wrong.
+  // The stale row alone would report a wrong password.
   const moved = await login('second', before);
   expect(moved).toEqual({ outcome: 'password-moved', authSalt: after.authSalt, verifierVersion: 0 });
   if (moved.outcome !== 'password-moved') throw new Error(moved.outcome);
   expect((await login('second', { ...before, ...moved })).outcome).toBe('session');
 });
 
-test('what is wrong by the confirmed row too is wrong, and counted once', async () => {
+test('a password that also fails against the confirmed row is counted once', async () => {
   const account = await signUp('first');
   for (let count = 1; count <= 3; count += 1) {
     expect((await login('wrong', account)).outcome).toBe('wrong-password');
@@ -143,7 +143,7 @@ test('what is wrong by the confirmed row too is wrong, and counted once', async 
   }
 });
 
-test('while nothing can be confirmed a wrong guess is not called wrong, and is counted', async () => {
+test('an unconfirmed wrong password is counted but reported as unavailable', async () => {
   const account = await signUp('first');
   unreachable = true;
   for (let count = 1; count <= 3; count += 1) {
@@ -153,7 +153,7 @@ test('while nothing can be confirmed a wrong guess is not called wrong, and is c
   }
 });
 
-test('a new password is set with a token of the account as all regions know it, where the row is older', async () => {
+test('sets a password with a current token while the local row is stale', async () => {
   const first = await signUp('first');
   fixture.clock.now += 1000;
   const { after } = await changePassword('first', 'second');
@@ -177,7 +177,7 @@ test('a new password is set with a token of the account as all regions know it, 
   expect(set.outcome).toBe('password-set');
 });
 
-test('an account that was locked elsewhere is not called unlocked', async () => {
+test('can unlock an account that was locked in another region', async () => {
   const account = await signUp('first');
   const { code, sealed } = makeCode(`unlock-code:${account.uid}`, { keyring: TEST_KEYRING, random: randomBytes });
   await fixture.store.lockAccount(account, { lockedAt: fixture.clock.now, sealedUnlockCode: sealed });
@@ -187,7 +187,7 @@ test('an account that was locked elsewhere is not called unlocked', async () => 
   expect((await fixture.writer.unlockAccount({ ...asked, code })).outcome).toBe('unlocked');
 });
 
-test('a password that is right by the confirmed row alone is not counted as a failure', async () => {
+test('a password that matches only the confirmed row is not counted as a failure', async () => {
   const account = await signUp('first');
   older = withOtherVerifier(account);
   for (let count = 0; count < 5; count += 1) expect((await login('first', account)).outcome).toBe('session');
@@ -195,7 +195,7 @@ test('a password that is right by the confirmed row alone is not counted as a fa
   expect((await fixture.writer.checkLimit(asked)).outcome).toBe('allowed');
 });
 
-test('an account that was locked or ended elsewhere is told as that, and not as a wrong password', async () => {
+test('reports a lock or deletion from another region instead of a wrong password', async () => {
   const account = await signUp('first');
   await fixture.store.lockAccount(account, { lockedAt: fixture.clock.now, sealedUnlockCode: 'a.01' });
   older = account;
@@ -204,7 +204,7 @@ test('an account that was locked or ended elsewhere is told as that, and not as 
   expect((await login('wrong', account)).outcome).toBe('unknown-account');
 });
 
-test('evidence for another account that has the e-mail now, or for another e-mail, is for none', async () => {
+test('reports an unknown account if the uid and email do not match', async () => {
   const account = await signUp('first');
   expect((await login('first', { ...account, uid: '00'.repeat(16) })).outcome).toBe('unknown-account');
   const password = await stretched('first', account.authSalt);

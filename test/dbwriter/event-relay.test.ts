@@ -1,4 +1,4 @@
-/** Account events reach those who wait for them, though whoever tells them dies at any moment. */
+/** Tests that account events are delivered even if the relay crashes. */
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -58,8 +58,8 @@ const until = async (isSo: () => boolean | Promise<boolean>) => {
 
 test.each([
   ['an embedded store', () => embedded],
-  ['a ring', ringStore],
-])('of several who tell the events of %s one does, and another goes on when that one is gone', async (_name, open) => {
+  ['Cassandra', ringStore],
+])('with %s, one relay delivers at a time and another takes over when it dies', async (_name, open) => {
   const store = open();
   await deleteAll(store);
   const told: string[] = [];
@@ -73,7 +73,7 @@ test.each([
       everyMs: 10,
       deliver: async (events) => {
         for (const [index, { uid }] of events.entries()) {
-          // Killed in the midst: it neither tells the rest nor that it has told the first.
+          // Simulate a crash mid-batch, before the cursor is stored.
           if (dies && index === 5) {
             hasDied = true;
             await new Promise(() => undefined);
@@ -93,7 +93,7 @@ test.each([
   expect(new Set(told.filter((one) => one.startsWith('second'))).size).toBe(ACCOUNTS);
 });
 
-test('credentials of before a password change are ended in a ring, where events come later than their change', async () => {
+test('with Cassandra, the relay revokes credentials that predate a password change', async () => {
   const store = ringStore();
   const account = accountOf(1);
   const user = { service: 'sync-1.5', email: `${account.uid}@${HOST}` };
@@ -114,7 +114,7 @@ test('credentials of before a password change are ended in a ring, where events 
   await stop();
 });
 
-test('a topic gets each event as attached services know it, and what it did not take comes again', async () => {
+test('publishes events to SNS in the expected format and retries rejected ones', async () => {
   await deleteAll(embedded);
   const messages: Record<string, unknown>[] = [];
   let refusals = 1;
@@ -144,16 +144,16 @@ test('a topic gets each event as attached services know it, and what it did not 
   expect(messages[0]).toEqual({ event: 'delete', uid: accountOf(0).uid, iss: HOST, ts: BIRTH / 1000 });
 });
 
-test('the journal gets each deletion though it fails once and the topic always, and says only then that it is current', async () => {
+test('journals every deletion despite one journal failure and an SNS outage, then writes a heartbeat', async () => {
   const store = ringStore();
   await deleteAll(store);
   const parts = { store, now: Date.now, log: SILENT, everyMs: 10 };
-  const stopRelay = startEventRelay({ ...parts, deliver: () => Promise.reject(new Error('the topic is away')) });
+  const stopRelay = startEventRelay({ ...parts, deliver: () => Promise.reject(new Error('the topic is unavailable')) });
   const written: JournalEntry[] = [];
   let calls = 0;
   const append = async (entries: readonly JournalEntry[]) => {
     calls += 1;
-    if (calls === 2) throw new Error('the journal is away');
+    if (calls === 2) throw new Error('the journal is unavailable');
     written.push(...entries);
   };
   const stop = startJournaling({ append }, parts);

@@ -1,4 +1,4 @@
-/** The abuse limits by the clock, as tables, and over the store. */
+/** Tests the rate limit rules and their store-backed counters with a fake clock. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -17,7 +17,7 @@ describe('a rule', () => {
   test.each([
     ['status', STATUS_RULE, 5],
     ['bad login', BAD_LOGIN_RULE, 2],
-  ] as const)('of %s lets its hits through and blocks the next for 15 minutes', (_name, rule, hits) => {
+  ] as const)('for %s allows its quota, then blocks for 15 minutes', (_name, rule, hits) => {
     let record: LimitRecord | undefined;
     for (let count = 1; count <= hits; count += 1) {
       record = countHit(record, { rule, now: 1000 * count });
@@ -25,21 +25,21 @@ describe('a rule', () => {
     }
     record = countHit(record, { rule, now: 10_000 });
     expect(blockedSeconds(record, 10_000)).toBe(900);
-    // Hits while blocked do not count: the block ends when it was said to.
+    // Hits during a block do not extend it.
     record = countHit(record, { rule, now: 500_000 });
     expect(blockedSeconds(record, 500_000)).toBe(410);
     expect(blockedSeconds(record, 910_000)).toBe(0);
     expect(countHit(record, { rule, now: 910_000 }).hits).toBe(1);
   });
 
-  test('begins anew when its window is over', () => {
+  test('resets when its window expires', () => {
     let record: LimitRecord | undefined;
     for (const now of [0, 1, 2, 15 * MINUTE]) record = countHit(record, { rule: STATUS_RULE, now });
     expect(record).toEqual({ hits: 1, windowStartedAt: 15 * MINUTE, blockedUntil: 0, expiresAt: 30 * MINUTE });
   });
 });
 
-describe('limits over the store', () => {
+describe('store-backed limits', () => {
   let fixture: StoreFixture;
   let limits: Limits;
   beforeEach(async () => {
@@ -54,13 +54,13 @@ describe('limits over the store', () => {
 
   const question = { action: 'passwordForgotSendCode', clientAddress: '192.0.2.1', email: 'me@example.org' } as const;
 
-  test('questions that bring no mail leave the owner of an address hers', async () => {
+  test("requests that send no email do not use the recipient's quota", async () => {
     for (let asked = 0; asked < 101; asked += 1)
       await limits.check({ ...question, clientAddress: `198.51.100.${asked}` });
     expect(await limits.check(question)).toEqual({ outcome: 'allowed' });
   });
 
-  test('mails that never leave end as well, though none has a place', async () => {
+  test('failed emails are limited even though they hold no allowance', async () => {
     for (let tried = 0; tried <= 100; tried += 1) {
       expect(await limits.check({ ...question, clientAddress: `198.51.100.${tried}` })).toEqual({ outcome: 'allowed' });
       const place = await limits.takeMailAllowance(MAIL);
@@ -69,7 +69,7 @@ describe('limits over the store', () => {
     expect(await limits.check(question)).toMatchObject({ outcome: 'blocked', scope: 'email' });
   });
 
-  test('three wrong passwords block that address on that e-mail, and nobody else; a reset clears them', async () => {
+  test('three wrong passwords block only that IP and email pair, until a reset', async () => {
     for (let count = 0; count < 3; count += 1) await limits.recordFailure(failure);
     expect(await limits.check(login)).toEqual({
       outcome: 'blocked',
@@ -82,7 +82,7 @@ describe('limits over the store', () => {
     expect(await limits.check(login)).toEqual({ outcome: 'allowed' });
   });
 
-  test('the 21st wrong password within three hours locks, from wherever; 15 minutes of silence forget', async () => {
+  test('the 21st wrong password in three hours from any IP locks the account, and 15 idle minutes reset the count', async () => {
     const fail = (count: number) => limits.recordFailure({ ...failure, clientAddress: `192.0.2.${count}` });
     for (let count = 1; count <= 20; count += 1) expect(await fail(count)).toEqual({ lock: false });
     expect(await fail(21)).toEqual({ lock: true });
@@ -90,7 +90,7 @@ describe('limits over the store', () => {
     expect(await fail(22)).toEqual({ lock: false });
   });
 
-  test('a ban holds for a day, for every action', async () => {
+  test('a ban blocks every action for a day', async () => {
     await limits.ban({ clientAddress: '192.0.2.1' });
     await limits.ban({ email: 'Banned@example.org' });
     expect(await limits.check({ action: 'accountLock', clientAddress: '192.0.2.1' })).toEqual({
@@ -107,7 +107,7 @@ describe('limits over the store', () => {
     expect(await limits.check(login)).toEqual({ outcome: 'allowed' });
   });
 
-  test('of many at once are all counted', async () => {
+  test('concurrent hits are all counted', async () => {
     const all = await Promise.all(
       Array.from({ length: 20 }, () => limits.check({ action: 'accountStatusCheck', clientAddress: '192.0.2.9' })),
     );
@@ -115,7 +115,7 @@ describe('limits over the store', () => {
   });
 });
 
-test('without a store a question fails once, and leaves no failure that nobody waits for', async () => {
+test('a check during a store outage causes no unhandled rejection', async () => {
   let asked = 0;
   const changeLimit = async () => {
     asked += 1;
@@ -135,7 +135,7 @@ test('without a store a question fails once, and leaves no failure that nobody w
   expect(unhandled).toEqual([]);
 });
 
-/** A store of counters alone. */
+/** An in-memory counter store. */
 function memoryLimits(): CountersOptions['store'] {
   const records = new Map<string, LimitRecord | undefined>();
   return {
@@ -153,7 +153,7 @@ const someMail = fc.record({
   hasLeft: fc.boolean(),
 });
 
-test('however slow the mail server is and whatever it refuses, three mails leave in 15 minutes, and never fewer', () =>
+test('allows exactly three emails per 15 minutes, regardless of mail server delays and failures', () =>
   fc.assert(
     fc.asyncProperty(fc.array(someMail, { maxLength: 40 }), async (mails) => {
       const clock = { now: 1_700_000_000_000 };
@@ -177,7 +177,7 @@ test('however slow the mail server is and whatever it refuses, three mails leave
         const counted = onWire.length + left.filter((at) => clock.now - at < 15 * MINUTE).length;
         expect(counted).toBeLessThanOrEqual(3);
         expect((await places.look(MAIL)) === undefined).toBe(counted < 3);
-        // Also who was refused tries, as those do who asked at the same moment.
+        // Try to acquire even after a failed check, as a concurrent request would.
         const place = await places.take(MAIL);
         expect(place !== undefined).toBe(counted < 3);
         if (place !== undefined) onWire.push({ endsAt: clock.now + wireMs, hasLeft, place });

@@ -1,4 +1,4 @@
-/** Mails leave, whatever the mail server does and whoever dies meanwhile. */
+/** Tests the email queue under mail server failures and dbwriter crashes. */
 
 import { randomBytes } from 'node:crypto';
 import type { AddressInfo } from 'node:net';
@@ -32,14 +32,14 @@ const SETTINGS = { contentUrl: 'https://a.example', syncUrl: 'https://a.example'
 
 describe.each([
   ['an embedded store', openEmbeddedBacking],
-  ['a ring', async () => backingOver(memoryRing())],
-])('mails that wait in %s', (_name, open: () => Promise<StoreBacking>) => {
+  ['Cassandra', async () => backingOver(memoryRing())],
+])('emails queued in %s', (_name, open: () => Promise<StoreBacking>) => {
   let backing: StoreBacking;
   let store: AccountStore;
   let account: SealedAccountRecord;
   let now: number;
   let logged: string;
-  /** Message-IDs of mails that arrived. */
+  /** The Message-IDs of received emails. */
   let arrived: string[];
   const closing: (() => unknown)[] = [];
   beforeEach(async () => {
@@ -71,7 +71,7 @@ describe.each([
     closing.push(() => new Promise<void>((resolve) => server.close(() => resolve())));
     return (server.server.address() as AddressInfo).port;
   };
-  /** A dbwriter's, as far as mails go. */
+  /** Starts an email queue and retry loop, as a dbwriter does. */
   const startQueue = (port: number, over = store): MailQueue => {
     const mailer = openMailer({ ...SETTINGS, transport: openSmtpTransport({ host: '127.0.0.1', port, tls: false }) });
     const limits = { takeMailAllowance: async () => ({ release: async () => undefined }) };
@@ -111,7 +111,7 @@ describe.each([
   const hasFailed = async () => (await store.mailFailedAt({ uid: account.uid, kind: 'verify-email' })) !== undefined;
   const waiting = (minute = Math.floor(now / MINUTE_MS)) => store.waitingMails(minute, { after: '', limit: 10 });
 
-  test('leave when the mail server greets at last; whoever asked for one has been answered long before', async () => {
+  test('are sent after a delayed SMTP greeting, without blocking the request', async () => {
     const { promise: isAnswered, resolve: answer } = Promise.withResolvers<void>();
     const port = await startServer({ onConnect: (_session, greet) => void isAnswered.then(() => greet()) });
     await startQueue(port).post(verify(), { account });
@@ -121,7 +121,7 @@ describe.each([
     await until(async () => (await waiting()).length === 0);
   });
 
-  test('arrive in the order in which they were asked for, also when the first takes a while', async () => {
+  test('arrive in request order even if the first is slow', async () => {
     const subjects: string[] = [];
     let connections = 0;
     const port = await startServer({
@@ -142,7 +142,7 @@ describe.each([
     expect(subjects).toEqual(['Verify your Firefox Account', 'Firefox Account Verified']);
   });
 
-  test('are tried again by whoever comes after a dbwriter that is gone, as the same mail', async () => {
+  test('are retried by the next dbwriter with the same Message-ID', async () => {
     const isRefused = { now: true };
     const ids: string[] = [];
     const port = await startServer({
@@ -165,12 +165,12 @@ describe.each([
     expect(ids[1]).toBe(ids[0]);
     await until(async () => (await waiting(Math.floor(now / MINUTE_MS) - 5)).length === 0);
     expect(await hasFailed()).toBe(false);
-    expect(logged).toMatch(/the mail transport failed: .* DATA 451.*a mail did not leave/);
-    expect(logged).toMatch(/"requestId":"a-1".*a mail did not leave.*\n.*"requestId":"a-1".*a mail left/);
+    expect(logged).toMatch(/the mail transport failed: .* DATA 451.*failed to send email/);
+    expect(logged).toMatch(/"requestId":"a-1".*failed to send email.*\n.*"requestId":"a-1".*email sent/);
     expect(logged).not.toContain(account.email);
   });
 
-  test('are dropped when nobody needs them any more, or nobody has the address', async () => {
+  test('are dropped if obsolete or if the recipient does not exist', async () => {
     let refusal = 451;
     const port = await startServer({
       onRcptTo: (_address, _session, done) =>
@@ -180,7 +180,7 @@ describe.each([
     await queue.post(verify(), { account });
     await until(hasFailed);
     const [mail] = await waiting();
-    if (mail === undefined) throw new Error('a mail that was refused waits');
+    if (mail === undefined) throw new Error('expected the rejected email to stay queued');
     await store.markVerified(account, { unlock: false, events: [] });
     expect(await queue.tryAgain(mail)).toBe('needless');
     expect(await waiting()).toEqual([]);
@@ -190,7 +190,7 @@ describe.each([
     await until(async () => (await waiting()).length === 0);
   });
 
-  test('are kept when too many do: what is dropped for them is logged, and told as failed', async () => {
+  test('are logged and reported as failed when a full queue drops them', async () => {
     const addMail = (mail: QueuedMail) => store.addMail(mail, { waitingMax: 1 });
     const full: AccountStore = Object.create(store, { addMail: { value: addMail } });
     const port = await startServer({
@@ -203,15 +203,15 @@ describe.each([
     await queue.post({ kind: 'reset-password', to, token: '', code: '', context: {} }, { account });
     expect(await waiting()).toMatchObject([{ kind: 'reset-password' }]);
     expect(logged).toContain(
-      `"mail":"verify-email","uid":"${uid}","msg":"too many mails wait: one is not tried again"`,
+      `"mail":"verify-email","uid":"${uid}","msg":"email queue is full: one email will not be retried"`,
     );
     await queue.post({ kind: 'password-changed', to, context: {} }, { account });
-    await until(() => /"mail":"password-changed".*"isLast":true.*a mail did not leave/.test(logged));
+    await until(() => /"mail":"password-changed".*"isLast":true.*failed to send email/.test(logged));
     expect(await store.mailFailedAt({ uid, kind: 'password-changed' })).toBe(now);
     expect(await waiting()).toMatchObject([{ kind: 'reset-password' }]);
   });
 
-  test('are not each tried on a mail server that is away', async () => {
+  test('are not all attempted while the mail server is down', async () => {
     let tries = 0;
     const tryAgain = async () => {
       tries += 1;
@@ -229,16 +229,16 @@ describe.each([
     now += MINUTE_MS;
     await new Promise((resolve) => setTimeout(resolve, 50));
     expect(tries).toBe(20);
-    // The others are not forgotten.
+    // The next retry resumes sending.
     now += 4 * MINUTE_MS;
     await until(() => tries >= 40);
   });
 });
 
-/** Would take a turn that nobody has. */
+/** A lease request that succeeds only if the lease is free. */
 const NOBODY = { holder: 'nobody', heldUntil: 0, cursor: undefined };
 
-test('every mail is tried again at each age, once, however seldom somebody looks', () => {
+test('each email is retried once per age, regardless of the polling interval', () => {
   const start = 30_000_000;
   const tries = new Map<number, number[]>();
   let after = start;
@@ -248,16 +248,16 @@ test('every mail is tried again at each age, once, however seldom somebody looks
       tries.set(minute, [...(tries.get(minute) ?? []), until - minute]);
     after = until;
   }
-  // Of ages that went by between two looks the last one counts.
+  // Ages that pass between two polls result in one retry.
   expect(tries.get(start + 1 - 5)).toEqual([5, 10, 70, 771, 5773]);
   expect(dueMinutes({ after: start, until: start + 1 }).map((minute) => start + 1 - minute)).toEqual([
     5120, 2560, 1280, 640, 320, 160, 80, 40, 20, 10, 5,
   ]);
-  // After a week nobody looks for what has long ended.
+  // After a week's gap, long-expired buckets are not read.
   expect(dueMinutes({ after: start - 10_080, until: start })[0]).toBeGreaterThan(start - 5760 - 5120);
 });
 
-test('presses that bring no mail are not counted, and after three mails there is none for a while', async () => {
+test('failed resends are not counted, and three sent emails block further resends', async () => {
   const fixture = await openStoreFixture({ limits: true });
   const { writer, transport, mails } = fixture;
   const email = 'me@example.org';
@@ -286,7 +286,7 @@ test('presses that bring no mail are not counted, and after three mails there is
   await fixture.close();
 });
 
-test('a mail that is one too many waits for its turn, whoever let it pass', async () => {
+test('an email over the limit stays queued until an allowance is free', async () => {
   const fixture = await openStoreFixture({ limits: true });
   const { store, queue, mails, clock } = fixture;
   freshRecords();
@@ -299,9 +299,9 @@ test('a mail that is one too many waits for its turn, whoever let it pass', asyn
   }
   expect(mails).toHaveLength(3);
   const [waiting] = await store.waitingMails(Math.floor(clock.now / MINUTE_MS), { after: '', limit: 10 });
-  if (waiting === undefined) throw new Error('the fourth mail waits');
+  if (waiting === undefined) throw new Error('expected the fourth email to be queued');
   expect(await queue.tryAgain(waiting)).toBe('held');
-  // What no stranger can ask for does not wait for that.
+  // Emails that a third party cannot trigger are not limited.
   await queue.post({ kind: 'email-verified', to, context: {} }, { account });
   await queue.stop();
   expect(mails).toHaveLength(4);

@@ -1,4 +1,4 @@
-/** The dbwriter acts for a client on that client's own evidence alone, and its HTTP face refuses whatever is not a command. */
+/** Tests that the dbwriter requires the client's own credential, and that its HTTP server rejects invalid commands. */
 
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -38,8 +38,8 @@ const signUp = async (changes: Partial<CommandInput<'createAccount'>> = {}) => {
   return { ...created, password, token: created.session.sessionToken };
 };
 
-describe('a proof', () => {
-  test('for one route is none for another, nor with another method or path', async () => {
+describe('a forwarded credential', () => {
+  test('is rejected for another route, method or path', async () => {
     const { token } = await signUp();
     const device = { name: 'a', type: 'b' };
     const elsewhere = proofOf('sessionToken', token, 'POST', '/v1/session/destroy');
@@ -58,7 +58,7 @@ describe('a proof', () => {
     expect((await fixture.writer.putDevice({ proof: right, device, request: CONTEXT })).outcome).toBe('registered');
   });
 
-  test('of another kind of token, or of an unknown one, is none', async () => {
+  test('is rejected for an unknown token or the wrong token kind', async () => {
     const { session } = await signUp();
     const asSession = proofOf('sessionToken', session.keyFetchToken ?? '', 'GET', '/v1/account/keys');
     const unknown = proofOf('keyFetchToken', randomBytes(32).toString('hex'), 'GET', '/v1/account/keys');
@@ -66,7 +66,7 @@ describe('a proof', () => {
       expect(await fixture.writer.fetchKeys({ proof, request: CONTEXT })).toEqual({ outcome: 'invalid-token' });
   });
 
-  test('whose header was changed anywhere is none, and never an error', async () => {
+  test('with a modified header is rejected without throwing', async () => {
     const { token } = await signUp();
     const { authorization } = proofOf('sessionToken', token, 'POST', '/v1/session/destroy');
     await fc.assert(
@@ -75,7 +75,7 @@ describe('a proof', () => {
         fc.constantFrom('A', '0', '"', '=', ' '),
         async (index, character) => {
           const changed = authorization.slice(0, index) + character + authorization.slice(index + 1);
-          // The hex of the id may be of either case, as clients know it.
+          // The hex id is case-insensitive, as clients expect.
           fc.pre(changed.toLowerCase() !== authorization.toLowerCase());
           const proof = { authorization: changed, method: 'POST', path: '/v1/session/destroy' } as const;
           expect(await fixture.writer.destroySession({ proof, request: CONTEXT })).toEqual({
@@ -89,7 +89,7 @@ describe('a proof', () => {
 });
 
 describe('a password', () => {
-  test('stretched with another salt or version is neither right nor wrong: it moved', async () => {
+  test('hashed with another salt or version returns password-moved', async () => {
     const { uid, password } = await signUp();
     const account = await fixture.store.sealedAccountByUid(uid, CONTEXT);
     if (account === undefined) throw new Error('no account');
@@ -103,7 +103,7 @@ describe('a password', () => {
     expect(checkPassword(account, { ...password, verifierVersion: 2 }, TEST_KEYRING).outcome).toBe('password-moved');
   });
 
-  test('that must be reset is never right, whatever salt a webhead names beside its verifier', async () => {
+  test('is never accepted after a forced reset, whatever salt the webhead sends', async () => {
     const { uid, password } = await signUp();
     const account = await fixture.store.sealedAccountByUid(uid, CONTEXT);
     if (account === undefined) throw new Error('no account');
@@ -113,7 +113,7 @@ describe('a password', () => {
     );
   });
 
-  test('of a locked account opens nothing, the right one neither', async () => {
+  test('is rejected for a locked account even if correct', async () => {
     const { uid, password } = await signUp();
     const evidence = { uid, email: EMAIL, password, request: CONTEXT };
     expect((await fixture.writer.lockAccount(evidence)).outcome).toBe('locked');
@@ -131,7 +131,7 @@ describe('a password', () => {
   });
 });
 
-test('in production what only test suites ask for is refused', async () => {
+test('production rejects test-only options', async () => {
   const production = await openStoreFixture({ development: false });
   const input = {
     email: EMAIL,
@@ -151,7 +151,7 @@ test('in production what only test suites ask for is refused', async () => {
   await production.close();
 });
 
-test('a mail that came back ends an unverified account, and spares a verified one', async () => {
+test('a bounce deletes an unverified account but not a verified one', async () => {
   await signUp({ email: 'new@example.org', preVerified: false });
   await signUp();
   const parts = { store: fixture.store, now: () => fixture.clock.now, log: SILENT };
@@ -161,7 +161,7 @@ test('a mail that came back ends an unverified account, and spares a verified on
   expect(await fixture.reader.accountByEmail(EMAIL, CONTEXT)).toBeDefined();
 });
 
-describe('the HTTP face', () => {
+describe('the HTTP server', () => {
   const callers = (commands: AccountWriter) => ({
     webhead: callerOf(COMMANDS, { commands, secrets: { current: SECRET } }),
   });
@@ -195,7 +195,7 @@ describe('the HTTP face', () => {
     return app.inject({ method: 'POST', url, headers, payload });
   };
 
-  test('takes commands from webheads alone', async () => {
+  test('accepts commands only from authenticated webheads', async () => {
     const app = serve();
     expect((await app.inject({ method: 'POST', url: '/v1/commands/ban', payload: { email: EMAIL } })).statusCode).toBe(
       401,
@@ -206,14 +206,14 @@ describe('the HTTP face', () => {
     expect((await ask(app, '/v1/commands/constructor', '{}')).statusCode).toBe(404);
   });
 
-  test('names a wrong member without repeating it', async () => {
+  test('names an invalid field without echoing its value', async () => {
     const answer = await ask(serve(), '/v1/commands/login', JSON.stringify({ uid: 'hunter2' }));
     expect(answer.statusCode).toBe(400);
     expect(answer.body).toContain('uid');
     expect(answer.body).not.toContain('hunter2');
   });
 
-  test('is never broken by an input, whatever it is', async () => {
+  test('never returns 500 for arbitrary JSON', async () => {
     const app = serve();
     await fc.assert(
       fc.asyncProperty(fc.constantFrom(...Object.keys(COMMANDS)), fc.json(), async (name, payload) => {
@@ -225,7 +225,7 @@ describe('the HTTP face', () => {
     );
   });
 
-  test('answers 503 with a time to wait when the store is gone or too much is in flight, and 500 without details to what is unknown', async () => {
+  test('returns 503 with Retry-After for a store outage or overload, and a generic 500 for unexpected errors', async () => {
     const failing = (error: Error) =>
       serve({ callers: callers({ ...fixture.writer, ban: () => Promise.reject(error) }) });
     const gone = await ask(failing(new StoreUnavailable('gone')), '/v1/commands/ban', '{}');

@@ -1,4 +1,4 @@
-/** How webheads ask a keysigner over HTTP, and what they are told when it is gone, slow, or of another mind. */
+/** Tests the keysigner client against healthy, slow, unreachable and rejecting keysigners. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { FastifyInstance } from 'fastify';
@@ -29,7 +29,7 @@ async function listen(app: FastifyInstance, port = 0): Promise<number> {
   return listeningPort(app);
 }
 
-/** @param options.timeoutMs short only where it must pass: a busy machine takes its time. */
+/** @param options.timeoutMs keep it long unless the test expects a timeout, because the host may be busy. */
 function clientOf(port: number, { timeoutMs = 30_000 } = {}) {
   const lines: string[] = [];
   const log = Object.assign(Object.create(SILENT), { warn: (_line: object, text: string) => void lines.push(text) });
@@ -49,14 +49,14 @@ function clientOf(port: number, { timeoutMs = 30_000 } = {}) {
   };
 }
 
-/** A keysigner on a port of its own, under the URL that its callers use. */
+/** Starts a keysigner on a free port. */
 async function startKeysigner(changes: Parameters<typeof keysignerServer>[1] = {}) {
   const port = await freePort();
   await listen(keysignerServer(keys, { url: `http://127.0.0.1:${port}`, now: Date.now, ...changes }), port);
   return port;
 }
 
-/** It takes requests and never signs. */
+/** Starts a keysigner that accepts requests but never responds. */
 async function startHangingKeysigner() {
   const never = { ...keys, sign: () => new Promise<string>(() => undefined) };
   const port = await freePort();
@@ -77,7 +77,7 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-/** Answers `/v1/keys` as it is told to, and counts how often it is asked. */
+/** Starts a stub with a configurable `/v1/keys` response and a request counter. */
 async function startStandIn() {
   const standIn = { asked: 0, statusCode: 200, body: PUBLISHED as object };
   const app = createHttpServer({ bodyBytesMax: 1000, drainMs: 0 });
@@ -99,8 +99,8 @@ const TOKEN_REQUESTED = {
   lifeSeconds: 3600,
 };
 
-describe('a certificate', () => {
-  test('is signed', async () => {
+describe('certificate signing', () => {
+  test('returns a certificate', async () => {
     const { client } = clientOf(await startKeysigner());
     expect(await client.signCertificate(REQUESTED)).toEqual({
       outcome: 'signed',
@@ -108,18 +108,18 @@ describe('a certificate', () => {
     });
   });
 
-  test('of an account that has had too many is refused with the seconds to wait', async () => {
+  test('returns the retry delay when the account is rate limited', async () => {
     const { client } = clientOf(await startKeysigner({ perUid: limitOf(1) }));
     await client.signCertificate(REQUESTED);
     expect(await client.signCertificate(REQUESTED)).toEqual({ outcome: 'too-many-requests', retryAfterSeconds: 60 });
   });
 
-  test('for longer than the keysigner signs is an outcome, not a keysigner that is gone', async () => {
+  test('reports an excessive duration as an outcome, not an outage', async () => {
     const { client } = clientOf(await startKeysigner({ durationMsMax: 1000 }));
     expect(await client.signCertificate(REQUESTED)).toEqual({ outcome: 'duration-too-long' });
   });
 
-  test('is unavailable, at once, when the keysigner is busy, is gone, or does not know us', async () => {
+  test('fails if the keysigner is busy, is down or rejects the caller', async () => {
     const busy = clientOf(await startKeysigner({ signaturesMax: 0 }));
     const gone = clientOf(await freePort());
     const stranger = clientOf(await startKeysigner({ webheadSecrets: { current: { ...SECRET, id: 'other' } } }));
@@ -127,12 +127,12 @@ describe('a certificate', () => {
       await expect(client.signCertificate(REQUESTED)).rejects.toThrow(KeysignerUnavailable);
   });
 
-  test('is unavailable when the keysigner takes longer than its time', async () => {
+  test('fails on timeout', async () => {
     const { client } = clientOf(await startHangingKeysigner(), { timeoutMs: 400 });
     await expect(client.signCertificate(REQUESTED)).rejects.toThrow(KeysignerUnavailable);
   });
 
-  test('is signed for each of many who ask at once, together with access tokens', async () => {
+  test('handles many concurrent requests mixed with access tokens', async () => {
     const { client } = clientOf(await startKeysigner({ signaturesMax: 40 }));
     const asked = Array.from({ length: 40 }, (_, index) =>
       index % 2 === 0 ? client.signCertificate(REQUESTED) : client.signAccessToken(TOKEN_REQUESTED),
@@ -144,7 +144,7 @@ describe('a certificate', () => {
       });
   });
 
-  test('is unavailable when its key cannot sign now, while access tokens are signed', async () => {
+  test('can fail while access token signing still works', async () => {
     const broken = { ...keys, sign: () => Promise.reject(new SigningUnavailable('KMS did not sign')) };
     const { client } = clientOf(await startKeysigner({ keys: broken, tokenKeys: keys }));
     const refused = expect(client.signCertificate(REQUESTED)).rejects.toThrow(KeysignerUnavailable);
@@ -152,7 +152,7 @@ describe('a certificate', () => {
     await refused;
   });
 
-  test('is unavailable at once for all who wait when the webhead stops', async () => {
+  test('rejects all pending calls when the webhead stops', async () => {
     const { client, close } = clientOf(await startHangingKeysigner());
     const asked = Promise.allSettled(Array.from({ length: 12 }, () => client.signCertificate(REQUESTED)));
     await close();
@@ -162,10 +162,10 @@ describe('a certificate', () => {
 });
 
 describe('the published keys', () => {
-  test('are those of the keysigner', async () =>
+  test('come from the keysigner', async () =>
     expect(await clientOf(await startKeysigner()).client.publishedKeys()).toEqual(PUBLISHED));
 
-  test('are asked for once by many, and again after ten seconds', async () => {
+  test('are fetched once for concurrent callers and cached for ten seconds', async () => {
     const { client, standIn } = await startStandIn();
     await Promise.all(Array.from({ length: 5 }, () => client.publishedKeys()));
     clock.now += 9_999;
@@ -176,13 +176,13 @@ describe('the published keys', () => {
     expect(standIn.asked).toBe(2);
   });
 
-  test('are remembered for a day when the keysigner is gone, on the record, and asked for every two seconds', async () => {
+  test('are cached for a day during an outage, with a warning and a retry every two seconds', async () => {
     const { client, standIn, lines } = await startStandIn();
     await client.publishedKeys();
     standIn.statusCode = 503;
     clock.now += 86_400_000;
     expect(await client.publishedKeys()).toEqual(PUBLISHED);
-    expect(lines).toEqual(['no keysigner answers: publishing the last known keys']);
+    expect(lines).toEqual(['no keysigner responded: publishing the cached keys']);
     await client.publishedKeys();
     expect([standIn.asked, lines.length]).toEqual([2, 1]);
     clock.now += 2000;
@@ -191,7 +191,7 @@ describe('the published keys', () => {
     expect(await client.publishedKeys()).toEqual(PUBLISHED);
   });
 
-  test('are unavailable when they were never told, and when what is told makes no sense', async () => {
+  test('are unavailable if never fetched or if the response is invalid', async () => {
     await expect(clientOf(await freePort()).client.publishedKeys()).rejects.toThrow(KeysignerUnavailable);
     const { client, standIn } = await startStandIn();
     for (const body of [{ keys: [] }, { keys: [{ kid: 'k' }] }, {}]) {
@@ -200,7 +200,7 @@ describe('the published keys', () => {
     }
   });
 
-  test('are those of certificates alone while a keysigner of a release before OAuth answers', async () => {
+  test('have no token keys if the keysigner predates OAuth', async () => {
     const { client, standIn } = await startStandIn();
     standIn.body = { keys: KEYS };
     const published = await client.publishedKeys();
@@ -208,7 +208,7 @@ describe('the published keys', () => {
     expect(() => jsonWebKeySet(published)).toThrow(KeysignerUnavailable);
   });
 
-  test('are asked for now when it is asked whether the keysigner answers', async () => {
+  test('are refetched by ping', async () => {
     const { client, standIn } = await startStandIn();
     await client.publishedKeys();
     await client.ping();

@@ -1,4 +1,4 @@
-/** Settings of the keysigner: what is missing or wrong is named, all at once. */
+/** Tests validation of the keysigner's configuration. */
 
 import { describe, expect, test } from '@jest/globals';
 import { readKeysignerConfig } from '../../app/keysigner/config.ts';
@@ -20,7 +20,7 @@ const KMS = {
   KEYSIGNER_KMS_REGION: 'us-east-1',
 };
 
-test('a key in memory and keys in KMS are read', () => {
+test('parses settings for the memory and KMS backends', () => {
   expect(readKeysignerConfig(MEMORY)).toMatchObject({ KEYSIGNER_DURATION_MS_MAX: 86_400_000 });
   expect(readKeysignerConfig(KMS)).toMatchObject({
     KEYSIGNER_KMS_KEY_IDS: ['alias/idp', 'arn:aws:kms:us-east-1:111122223333:key/mrk-12'],
@@ -33,7 +33,7 @@ test.each(['accounts.example', 'accounts.example:9000', 'accounts.example:80', '
     expect(readKeysignerConfig({ ...MEMORY, KEYSIGNER_DOMAIN })).toMatchObject({ KEYSIGNER_DOMAIN }),
 );
 
-describe('the domain is refused, as relying services would compare it with another text', () => {
+describe('rejects a domain that is not a normalized host', () => {
   test.each([
     '',
     'https://accounts.example',
@@ -47,7 +47,7 @@ describe('the domain is refused, as relying services would compare it with anoth
   );
 });
 
-describe('faults are named', () => {
+describe('names the invalid settings', () => {
   test.each([
     ['memory without a key set', WITHOUT_KEYS, ['KEYSIGNER_KEY_SET_SECRET']],
     [
@@ -55,9 +55,9 @@ describe('faults are named', () => {
       { ...WITHOUT_KEYS, KEYSIGNER_BACKEND: 'kms' },
       ['KEYSIGNER_KMS_KEY_IDS', 'KEYSIGNER_KMS_REGION'],
     ],
-    ['more than four keys of KMS', { ...KMS, KEYSIGNER_KMS_KEY_IDS: 'a,b,c,d,e' }, ['KEYSIGNER_KMS_KEY_IDS']],
+    ['more than four KMS keys', { ...KMS, KEYSIGNER_KMS_KEY_IDS: 'a,b,c,d,e' }, ['KEYSIGNER_KMS_KEY_IDS']],
     ['an empty key id', { ...KMS, KEYSIGNER_KMS_KEY_IDS: 'a,,b' }, ['KEYSIGNER_KMS_KEY_IDS']],
-    ['another back end', { ...MEMORY, KEYSIGNER_BACKEND: 'disk' }, ['KEYSIGNER_BACKEND']],
+    ['an unknown backend', { ...MEMORY, KEYSIGNER_BACKEND: 'disk' }, ['KEYSIGNER_BACKEND']],
     [
       'a certificate without its key',
       { ...MEMORY, KEYSIGNER_TLS_CERTIFICATE_FILE: '/a' },

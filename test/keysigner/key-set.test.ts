@@ -1,4 +1,4 @@
-/** The keys over time: which steps a rotation takes, and which it must not take yet. */
+/** Tests the steps and waiting periods of signing key rotation. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
@@ -27,10 +27,10 @@ const published = (set: KeySet) =>
     .published()
     .map(({ kid }) => kid);
 
-test('the waits are a day before a key signs and two days after', () =>
+test('a key is published one day before it signs and two days after', () =>
   expect([PUBLISHED_BEFORE_SIGNING_MS, PUBLISHED_AFTER_SIGNING_MS]).toEqual([86_400_000, 172_800_000]));
 
-test('the first set is one key that signs, named for its day', async () =>
+test('a new set has one current key whose id contains the date', async () =>
   expect(await firstSet).toEqual({
     keys: [
       {
@@ -51,10 +51,10 @@ describe('a rotation', () => {
     expect(published(prepared)).toEqual(prepared.keys.map(({ kid }) => kid));
   });
 
-  test('does not prepare a second key beside one that waits', async () =>
-    expect(prepareNextKey(await preparedSet, NOW)).rejects.toThrow(/^key 2026-01-31-[0-9a-f]{8} is prepared already$/));
+  test('rejects a second next key', async () =>
+    expect(prepareNextKey(await preparedSet, NOW)).rejects.toThrow(/^key 2026-01-31-[0-9a-f]{8} is already prepared$/));
 
-  test('does not let the next key sign before it was published for a day, and says from when on', async () => {
+  test('rejects promotion within a day and reports the earliest time', async () => {
     const prepared = await preparedSet;
     expect(() => promoteNextKey(prepared, PROMOTED_AT - 1)).toThrow('may sign from 2026-02-01T00:00:00.000Z on');
   });
@@ -64,7 +64,7 @@ describe('a rotation', () => {
     expect(() => promoteNextKey(first, NOW)).toThrow('no key is prepared');
   });
 
-  test('then lets it sign, keeps the one before published, and drops its private part', async () => {
+  test('promotes the next key and keeps only the public part of the previous key', async () => {
     const [prepared, promoted] = await Promise.all([preparedSet, promotedSet]);
     const [firstKid, nextKid] = prepared.keys.map(({ kid }) => kid);
     expect(states(promoted)).toEqual(['previous', 'current']);
@@ -74,7 +74,7 @@ describe('a rotation', () => {
     expect(signingKeysInMemory(promoted).kid()).toBe(nextKid);
   });
 
-  test('retires the one before only when no certificate of it can live, however often it is asked', async () => {
+  test('retires the previous key only after its certificates have expired', async () => {
     const promoted = await promotedSet;
     const retiredAt = PROMOTED_AT + PUBLISHED_AFTER_SIGNING_MS;
     expect(() => retirePreviousKeys(promoted, retiredAt - 1)).toThrow(RotationRefused);
@@ -83,14 +83,14 @@ describe('a rotation', () => {
     expect(() => retirePreviousKeys(retired, retiredAt)).toThrow('no previous key is old enough to be retired');
   });
 
-  test('leaves the set that it was given as it was', async () => {
+  test('does not mutate its input', async () => {
     const before = JSON.stringify(await preparedSet);
     promoteNextKey(await preparedSet, PROMOTED_AT);
     expect(JSON.stringify(await preparedSet)).toBe(before);
   });
 });
 
-describe('a set is refused', () => {
+describe('a key set is rejected', () => {
   type Keys = KeySet['keys'];
   test.each([
     ['without keys', () => []],
@@ -100,13 +100,13 @@ describe('a set is refused', () => {
       'with two next keys',
       (keys: Keys) => [...keys, ...['b', 'c'].flatMap((kid) => keys.map((key) => ({ ...key, kid, state: 'next' })))],
     ],
-    ['with two keys of one id', (keys: Keys) => [...keys, ...keys.map((key) => ({ ...key, state: 'previous' }))]],
+    ['with duplicate key ids', (keys: Keys) => [...keys, ...keys.map((key) => ({ ...key, state: 'previous' }))]],
     [
       'with a current key that lacks its private part',
       (keys: Keys) => keys.map(({ privateKeyPem: _gone, ...key }) => key),
     ],
-    ['with a member of another version', (keys: Keys) => keys.map((key) => ({ ...key, expires: 1 }))],
-    ['with a key that is no PEM', (keys: Keys) => keys.map((key) => ({ ...key, publicKeyPem: 'MIIB' }))],
+    ['with an unknown field', (keys: Keys) => keys.map((key) => ({ ...key, expires: 1 }))],
+    ['with a key that is not PEM', (keys: Keys) => keys.map((key) => ({ ...key, publicKeyPem: 'MIIB' }))],
   ])('%s', async (_name, change) =>
     expect(keySetSchema.safeParse({ keys: change((await firstSet).keys) }).success).toBe(false),
   );

@@ -1,4 +1,4 @@
-/** The process of a keysigner: it starts without its neighbours, leaves when told to, and says what is wrong. */
+/** Tests the keysigner process: startup, shutdown and error reporting. */
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -52,7 +52,7 @@ function start(changes: Readonly<Record<string, string | undefined>>) {
   return { child, texts, exit, url };
 }
 
-test('a keysigner serves, and leaves with 0 when it is told to', async () => {
+test('serves requests and exits with 0 on SIGTERM', async () => {
   const { child, texts, exit, url } = start({});
   expect((await fetch(`${await url}/__heartbeat__`)).status).toBe(200);
   child.kill('SIGTERM');
@@ -61,7 +61,7 @@ test('a keysigner serves, and leaves with 0 when it is told to', async () => {
   expect(texts.stdout).not.toContain('PRIVATE');
 });
 
-test('one whose KMS is gone serves too, and says that it cannot sign', async () => {
+test('starts without KMS and reports itself unhealthy', async () => {
   const { child, exit, url } = start({
     KEYSIGNER_BACKEND: 'kms',
     KEYSIGNER_KEY_SET_SECRET: undefined,
@@ -77,7 +77,7 @@ test('one whose KMS is gone serves too, and says that it cannot sign', async () 
   expect(await exit).toBe(0);
 });
 
-test('wrong settings end it with 78, each named with what it got and what is allowed', async () => {
+test('exits with 78 and lists each invalid setting with its allowed values', async () => {
   const { texts, exit } = start({
     KEYSIGNER_PORT: 'http',
     KEYSIGNER_BACKEND: 'disk',
@@ -91,10 +91,10 @@ test('wrong settings end it with 78, each named with what it got and what is all
   expect(texts.stderr).toContain('KEYSIGNER_DURATION_MAX');
 });
 
-test('a key set that it cannot use ends it with 1, and is not shown', async () => {
+test('exits with 1 on an invalid key set without printing it', async () => {
   await writeFile(join(folder, 'broken.json'), '{"keys":[{"kid":"UPPER","privateKeyPem":"5ecret"}]}', { mode: 0o600 });
   const { texts, exit } = start({ KEYSIGNER_KEY_SET_SECRET: `file:${folder}/broken.json` });
   expect(await exit).toBe(1);
-  expect(texts.stdout).toContain('broken.json has not the shape it must have: keys.0.kid');
+  expect(texts.stdout).toContain('broken.json does not match its schema: keys.0.kid');
   expect(texts.stdout + texts.stderr).not.toContain('5ecret');
 });

@@ -1,4 +1,4 @@
-/** What a keysigner signs, what it refuses, and what it writes down. */
+/** Tests the keysigner's signing, validation, limits and audit log. */
 
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
@@ -7,7 +7,7 @@ import { type SigningKeys, signingKeysInMemory } from '../../app/keysigner/signi
 import { askKeysigner, keysignerServer, limitOf, NOW, PREVIOUS_SECRET, REQUEST, SECRET } from '../support/keysigner.ts';
 import { RFC_KEY, RFC_KEY_SET } from '../support/rfc7515-key.ts';
 
-/** Made by OpenSSL with the same key, of the claims of the request, at the same time. */
+/** Generated with OpenSSL from the same key, claims and time. */
 const CERTIFICATE = [
   'eyJhbGciOiJSUzI1NiIsImtpZCI6InJmYzc1MTUtYTIifQ',
   'eyJpc3MiOiJhY2NvdW50cy5leGFtcGxlOjkwMDAiLCJpYXQiOjE2OTk5OTk5OTAwMDAsImV4cCI6MTcwMDAyMTYwMDAwMCwicHVibGljLWtleSI6eyJhbGdvcml0aG0iOiJSUyIsIm4iOiIxMjM0NTY3ODkwIiwiZSI6IjY1NTM3In0sInByaW5jaXBhbCI6eyJlbWFpbCI6ImEwYTFhMmEzYTRhNWE2YTdhOGE5YWFhYmFjYWRhZWFmQGFjY291bnRzLmV4YW1wbGU6OTAwMCJ9LCJmeGEtZ2VuZXJhdGlvbiI6MTYwMDAwMDAwMDAwMSwiZnhhLWxhc3RBdXRoQXQiOjE2NTAwMDAwMDAsImZ4YS12ZXJpZmllZEVtYWlsIjoiYW5kcsOpQGV4YW1wbGUub3JnIiwiZnhhLWRldmljZUlkIjoiYjBiMWIyYjNiNGI1YjZiN2I4YjliYWJiYmNiZGJlYmYiLCJmeGEtdG9rZW5WZXJpZmllZCI6dHJ1ZSwiZnhhLWtleXNDaGFuZ2VkQXQiOjE2MDAwMDAwMDAwMDB9',
@@ -18,16 +18,16 @@ const keys = signingKeysInMemory(RFC_KEY_SET);
 const CERTIFICATES = '/v1/certificates';
 
 describe('a certificate', () => {
-  test('is, byte for byte, what OpenSSL makes of the same claims', async () =>
+  test("matches OpenSSL's output byte for byte", async () =>
     expect(await askKeysigner(keysignerServer(keys), REQUEST)).toMatchObject({
       status: 200,
       body: { cert: CERTIFICATE },
     }));
 
-  test('is signed for a caller who has the secret before', async () =>
+  test('is signed for a caller with the previous secret', async () =>
     expect((await askKeysigner(keysignerServer(keys), REQUEST, { secret: PREVIOUS_SECRET })).status).toBe(200));
 
-  test('is on the record with whom it is for and which key it names, and without the e-mail', async () => {
+  test('is logged with its uid and key fingerprint, without the email address', async () => {
     const lines: string[] = [];
     await askKeysigner(keysignerServer(keys, { lines }), REQUEST);
     const fingerprint = createHash('sha256').update('{"algorithm":"RS","n":"1234567890","e":"65537"}').digest('hex');
@@ -44,7 +44,7 @@ describe('a certificate', () => {
     ]);
   });
 
-  test('names the same key on the record, in whatever order its members came', async () => {
+  test('has a key fingerprint that does not depend on field order', async () => {
     const lines: string[] = [];
     const app = keysignerServer(keys, { lines });
     await askKeysigner(app, REQUEST);
@@ -54,23 +54,19 @@ describe('a certificate', () => {
   });
 });
 
-describe('a request is refused, by the member at fault and not by its value,', () => {
+describe('rejects a request and names the invalid field', () => {
   test.each([
-    ['for longer than this keysigner signs', { durationMs: 21_600_001 }, 'durationMs'],
-    ['for less than no time', { durationMs: -1 }, 'durationMs'],
-    ['for a part of a ms', { durationMs: 0.5 }, 'durationMs'],
-    ['for an account that is no id', { uid: 'zz' }, 'uid'],
-    ['for a domain of its own choice', { domain: 'evil.example' }, 'body'],
-    ['for claims of its own choice', { 'fxa-tokenVerified': false }, 'body'],
+    ['for an excessive duration', { durationMs: 21_600_001 }, 'durationMs'],
+    ['for a negative duration', { durationMs: -1 }, 'durationMs'],
+    ['for a fractional duration', { durationMs: 0.5 }, 'durationMs'],
+    ['for an invalid uid', { uid: 'zz' }, 'uid'],
+    ['for a caller-supplied domain', { domain: 'evil.example' }, 'body'],
+    ['for caller-supplied claims', { 'fxa-tokenVerified': false }, 'body'],
     ['for a key that lacks a number', { publicKey: { algorithm: 'RS', n: '1' } }, 'publicKey.e'],
-    [
-      'for a key with a member that no key has',
-      { publicKey: { algorithm: 'RS', n: '1', e: '3', x: '1' } },
-      'publicKey',
-    ],
-    ['without an e-mail', { email: undefined }, 'email'],
-    ['with a time in text', { lastAuthAt: '6' }, 'lastAuthAt'],
-    ['with a device that is no id', { deviceId: '' }, 'deviceId'],
+    ['for a key with an unknown field', { publicKey: { algorithm: 'RS', n: '1', e: '3', x: '1' } }, 'publicKey'],
+    ['for a missing email address', { email: undefined }, 'email'],
+    ['for a timestamp sent as a string', { lastAuthAt: '6' }, 'lastAuthAt'],
+    ['for an invalid device id', { deviceId: '' }, 'deviceId'],
   ])('%s', async (_name, changes, member) => {
     const lines: string[] = [];
     const { status, body } = await askKeysigner(keysignerServer(keys, { lines }), { ...REQUEST, ...changes });
@@ -79,7 +75,7 @@ describe('a request is refused, by the member at fault and not by its value,', (
     expect(lines.join()).not.toContain('certificate-signed');
   });
 
-  test('that is any JSON at all, and never with a 500', async () => {
+  test('for arbitrary JSON, never returning 500', async () => {
     const app = keysignerServer(keys);
     const member = fc.constantFrom(...Object.keys(REQUEST), '__proto__', 'constructor');
     const mutated = fc
@@ -100,15 +96,15 @@ describe('a request is refused, by the member at fault and not by its value,', (
     );
   });
 
-  test('that is no JSON, or too long', async () => {
+  test('for invalid JSON or an oversized body', async () => {
     const app = keysignerServer(keys);
     expect((await askKeysigner(app, '{"uid":')).status).toBe(400);
     expect((await askKeysigner(app, JSON.stringify({ ...REQUEST, email: 'x'.repeat(16_384) }))).status).toBe(413);
   });
 });
 
-describe('a caller is refused', () => {
-  test('who has no secret, another one, or another id', async () => {
+describe('rejects a call', () => {
+  test('with no secret, a wrong secret or a wrong id', async () => {
     const app = keysignerServer(keys);
     const unsigned = await app.inject({ method: 'POST', url: CERTIFICATES, payload: REQUEST });
     expect(unsigned.statusCode).toBe(401);
@@ -120,25 +116,25 @@ describe('a caller is refused', () => {
       expect((await askKeysigner(app, REQUEST, { secret })).status).toBe(401);
   });
 
-  test('whose body was changed on the way', async () => {
+  test('with a modified body', async () => {
     const sent = JSON.stringify({ ...REQUEST, uid: 'ff'.repeat(16) });
     expect((await askKeysigner(keysignerServer(keys), REQUEST, { sent })).status).toBe(401);
   });
 
-  test('whose call is more than a minute old, or ahead', async () => {
+  test('with more than a minute of clock skew', async () => {
     const app = keysignerServer(keys);
     for (const at of [NOW - 61_000, NOW + 61_000]) expect((await askKeysigner(app, REQUEST, { at })).status).toBe(401);
     for (const at of [NOW - 60_000, NOW + 60_000]) expect((await askKeysigner(app, REQUEST, { at })).status).toBe(200);
   });
 
-  test('whose call was signed for another route', async () =>
+  test('signed for another route', async () =>
     expect((await askKeysigner(keysignerServer(keys), REQUEST, { url: '/v1/keys', sentTo: CERTIFICATES })).status).toBe(
       401,
     ));
 });
 
-describe('too many', () => {
-  test('for one account are refused with when to come again, on the record, and leave what others may have', async () => {
+describe('limits', () => {
+  test('the per-account limit returns Retry-After, is logged and does not use the shared quota', async () => {
     const lines: string[] = [];
     const app = keysignerServer(keys, { lines, perUid: limitOf(2), perCaller: limitOf(4) });
     const answers = [];
@@ -152,7 +148,7 @@ describe('too many', () => {
     expect((await askKeysigner(app, { ...REQUEST, uid: 'ee'.repeat(16) })).status).toBe(429);
   });
 
-  test('at once are answered that it is busy, and the place of one that is done is free again', async () => {
+  test('the concurrency limit returns 503 until a signature completes', async () => {
     const waiting: (() => void)[] = [];
     const slow: SigningKeys = { ...keys, sign: () => new Promise((resolve) => waiting.push(() => resolve('c2ln'))) };
     const app = keysignerServer(slow, { signaturesMax: 2 });
@@ -169,7 +165,7 @@ describe('too many', () => {
   });
 });
 
-test('a failure that nobody foresaw is a 500 without its reason, and frees its place', async () => {
+test('an unexpected error returns a generic 500 and frees its slot', async () => {
   const lines: string[] = [];
   const broken: SigningKeys = { ...keys, sign: () => Promise.reject(new TypeError('inner workings')) };
   const app = keysignerServer(broken, { lines, signaturesMax: 1 });
@@ -178,7 +174,7 @@ test('a failure that nobody foresaw is a 500 without its reason, and frees its p
   expect(lines).toHaveLength(2);
 });
 
-test('no account is told to be of the future, which would shut its owner out until then', async () => {
+test('rejects future account timestamps, which would lock the user out', async () => {
   const app = keysignerServer(keys);
   for (const name of ['generation', 'keysChangedAt']) {
     const { status, body } = await askKeysigner(app, { ...REQUEST, [name]: NOW + 86_400_001 });
@@ -187,7 +183,7 @@ test('no account is told to be of the future, which would shut its owner out unt
   await app.close();
 });
 
-test('the keys are told to callers, and whether it serves to everybody', async () => {
+test('serves keys to authenticated callers and health checks to anyone', async () => {
   const app = keysignerServer(keys);
   const { body } = await askKeysigner(app, '', { method: 'GET', url: '/v1/keys' });
   const published = [{ kid: 'rfc7515-a2', n: RFC_KEY.n, e: 'AQAB' }];

@@ -1,4 +1,4 @@
-/** How requests for signatures go to keysigners: alone at once, together when there are many, and never waiting without a bound. */
+/** Tests the batching of signing requests. */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { createSignatureCaller } from '../../app/keysigner/signature-caller.ts';
@@ -17,7 +17,7 @@ const clock = { now: 0 };
 let calls: Call[] = [];
 let ask: (body: unknown) => Promise<ServiceAnswer>;
 beforeEach(() => {
-  // A test may end while requests gather.
+  // Use a separate array per test, because a batch may be sent after its test ends.
   const own: Call[] = [];
   calls = own;
   const call = (path: string, body: unknown) => {
@@ -32,12 +32,12 @@ beforeEach(() => {
 const signed = (body: unknown): ServiceAnswer => ({ statusCode: 200, body: { signed: body } });
 const requestsOf = ({ body }: Call) => (body as { requests: { path: string; body: unknown }[] }).requests;
 
-/** Answers each request of a group. */
+/** Responds to every request in a batch. */
 function answerGroup(call: Call): void {
   call.answer({ statusCode: 200, body: { answers: requestsOf(call).map(({ body }) => signed(body)) } });
 }
 
-/** Waits for the next call that nobody looked at. */
+/** Waits for the next unhandled call. */
 async function nextCall(): Promise<Call> {
   for (;;) {
     const call = calls.shift();
@@ -46,13 +46,13 @@ async function nextCall(): Promise<Call> {
   }
 }
 
-/** Leaves one request under way, so that others gather. */
+/** Leaves one request in flight so that later ones are batched. */
 async function askFirst(): Promise<Call> {
   void ask('first');
   return nextCall();
 }
 
-test('one alone goes by itself, before anything else happens', async () => {
+test('sends a lone request immediately and unbatched', async () => {
   for (const body of ['a', 'b']) {
     const asked = ask(body);
     await new Promise((resolve) => setImmediate(resolve));
@@ -62,13 +62,13 @@ test('one alone goes by itself, before anything else happens', async () => {
   }
 });
 
-test('those that ask in one turn of the event loop go together', async () => {
+test('batches requests from the same event loop iteration', async () => {
   const asked = ['a', 'b'].map(ask);
   answerGroup(await nextCall());
   expect(await Promise.all(asked)).toEqual(['a', 'b'].map(signed));
 });
 
-test('those that arrive while one is under way go together when it is answered, and each gets its own answer', async () => {
+test('batches requests that arrive during a call and routes each response', async () => {
   const first = await askFirst();
   const asked = ['a', 'b', 'c'].map(ask);
   expect(calls).toEqual([]);
@@ -82,7 +82,7 @@ test('those that arrive while one is under way go together when it is answered, 
   expect(await Promise.all(asked)).toEqual(['a', 'b', 'c'].map(signed));
 });
 
-test('eight go at once, whatever is under way', async () => {
+test('sends a full batch of eight immediately', async () => {
   await askFirst();
   const asked = Array.from({ length: 17 }, (_, index) => ask(index));
   expect(calls.map((call) => requestsOf(call).length)).toEqual([8, 8]);
@@ -90,7 +90,7 @@ test('eight go at once, whatever is under way', async () => {
   expect(await Promise.all(asked.slice(0, 16))).toEqual(Array.from({ length: 16 }, (_, index) => signed(index)));
 });
 
-test('a keysigner that hangs holds up no others', async () => {
+test('a hung call does not block other requests', async () => {
   await askFirst();
   const asked = ['a', 'b'].map(ask);
   answerGroup(await nextCall());
@@ -102,13 +102,13 @@ test('a keysigner that hangs holds up no others', async () => {
   expect(await alone).toEqual(signed('c'));
 });
 
-describe('each of a group is told', () => {
+describe('every request in a batch fails', () => {
   test.each<[string, ServiceAnswer]>([
-    ['fewer answers than requests', { statusCode: 200, body: { answers: [signed('a')] } }],
-    ['more answers than requests', { statusCode: 200, body: { answers: [signed('a'), signed('b'), signed('c')] } }],
-    ['no answers', { statusCode: 200, body: {} }],
-    ['a refusal of the whole', { statusCode: 401, body: { error: 'unknown caller' } }],
-  ])('that the keysigner is unavailable when it gave %s', async (_name, answer) => {
+    ['too few responses', { statusCode: 200, body: { answers: [signed('a')] } }],
+    ['too many responses', { statusCode: 200, body: { answers: [signed('a'), signed('b'), signed('c')] } }],
+    ['no responses', { statusCode: 200, body: {} }],
+    ['an error for the whole batch', { statusCode: 401, body: { error: 'unknown caller' } }],
+  ])('if the keysigner returns %s', async (_name, answer) => {
     await askFirst();
     const asked = Promise.allSettled(['a', 'b'].map(ask));
     (await nextCall()).answer(answer);
@@ -116,7 +116,7 @@ describe('each of a group is told', () => {
       expect(outcome).toMatchObject({ status: 'rejected', reason: expect.any(NeighbourUnavailable) });
   });
 
-  test('that the connection was lost, and those after them are signed', async () => {
+  test('if the connection is lost, and later requests succeed', async () => {
     const first = await askFirst();
     const asked = Promise.allSettled(['a', 'b'].map(ask));
     const lost = new NeighbourUnavailable('lost');
@@ -132,28 +132,25 @@ describe('each of a group is told', () => {
   });
 });
 
-test.each([404, 413])(
-  'a keysigner that answers a group with %d is asked one by one for ten seconds',
-  async (statusCode) => {
-    await askFirst();
-    const asked = ['a', 'b'].map(ask);
-    (await nextCall()).answer({ ...NO_SUCH_ROUTE, statusCode });
-    for (const body of ['a', 'b']) {
-      const call = await nextCall();
-      expect([call.path, call.body]).toEqual([CERTIFICATES, body]);
-      call.answer(signed(body));
-    }
-    expect(await Promise.all(asked)).toEqual(['a', 'b'].map(signed));
-    clock.now += 9999;
-    for (const body of ['c', 'd']) void ask(body);
-    expect(calls.splice(0).map(({ path }) => path)).toEqual([CERTIFICATES, CERTIFICATES]);
-    clock.now += 1;
-    for (const body of ['e', 'f']) void ask(body);
-    expect((await nextCall()).path).toBe(GROUPS);
-  },
-);
+test.each([404, 413])('disables batching for ten seconds after a %d', async (statusCode) => {
+  await askFirst();
+  const asked = ['a', 'b'].map(ask);
+  (await nextCall()).answer({ ...NO_SUCH_ROUTE, statusCode });
+  for (const body of ['a', 'b']) {
+    const call = await nextCall();
+    expect([call.path, call.body]).toEqual([CERTIFICATES, body]);
+    call.answer(signed(body));
+  }
+  expect(await Promise.all(asked)).toEqual(['a', 'b'].map(signed));
+  clock.now += 9999;
+  for (const body of ['c', 'd']) void ask(body);
+  expect(calls.splice(0).map(({ path }) => path)).toEqual([CERTIFICATES, CERTIFICATES]);
+  clock.now += 1;
+  for (const body of ['e', 'f']) void ask(body);
+  expect((await nextCall()).path).toBe(GROUPS);
+});
 
-test('more than 256 that wait are refused at once, until one is answered', async () => {
+test('rejects requests beyond 256 pending until one completes', async () => {
   const first = await askFirst();
   for (let count = 1; count < 256; count += 1) void ask(count);
   await expect(ask('one more')).rejects.toThrow(NeighbourUnavailable);

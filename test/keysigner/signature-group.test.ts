@@ -1,4 +1,4 @@
-/** Signatures that are asked for together: each request of a group is validated, limited and recorded by itself. */
+/** Tests that each request in a signing batch is validated, limited and logged individually. */
 
 import { describe, expect, test } from '@jest/globals';
 import { SigningUnavailable, signingKeysInMemory } from '../../app/keysigner/signing-keys.ts';
@@ -24,7 +24,7 @@ const accessToken = { path: '/v1/access-tokens', body: TOKEN_REQUEST };
 const statusesOf = ({ body }: { body: { answers: { statusCode: number }[] } }) =>
   body.answers.map(({ statusCode }) => statusCode);
 
-test('a request in a group gets the answer that it gets by itself, and a refused one refuses no other', async () => {
+test('a batched request gets the same response as a single one, independent of the others', async () => {
   const app = keysignerServer(keys);
   const alone = [certificate(), certificate({ durationMs: 21_600_001 }), certificate({ uid: 'zz' })];
   const answers = [];
@@ -41,7 +41,7 @@ test('a request in a group gets the answer that it gets by itself, and a refused
   });
 });
 
-test('each signature of a group counts for the account that asks, and is on the record', async () => {
+test('each batched signature counts against its account and is logged', async () => {
   const lines: string[] = [];
   const app = keysignerServer(keys, { lines, perUid: limitOf(1) });
   const requests = [certificate(), accessToken, certificate({ uid: OTHER_UID })];
@@ -56,7 +56,7 @@ test('each signature of a group counts for the account that asks, and is on the 
   ]);
 });
 
-test('each signature of a group is on the record under the request that asked for it', async () => {
+test('each batched signature is logged with its own request id', async () => {
   const lines: string[] = [];
   const log = createLogger({ service: 'keysigner', write: (line) => void lines.push(line) });
   const requests = [certificate(), certificate({ uid: OTHER_UID }), accessToken];
@@ -68,7 +68,7 @@ test('each signature of a group is on the record under the request that asked fo
   expect(recorded).toContainEqual([REQUEST.uid, 'access-token-signed', 'b-2']);
 });
 
-test('each signature of a group counts for what the webheads may ask, and for what is signed at once', async () => {
+test('each batched signature counts against the caller and concurrency limits', async () => {
   const requests = Array.from({ length: 3 }, (_, index) => certificate({ uid: `${index}`.repeat(32) }));
   const limited = keysignerServer(keys, { perCaller: limitOf(2) });
   expect(statusesOf(await askKeysigner(limited, { requests }, GROUPS))).toEqual([200, 200, 429]);
@@ -78,21 +78,21 @@ test('each signature of a group counts for what the webheads may ask, and for wh
   expect([answer.status, ...statusesOf(answer)]).toEqual([503, 200, 200, 503]);
 });
 
-test('a key that cannot sign now fails what needs it, which the balancer sees, and nothing else of the group', async () => {
+test('an unavailable key fails only its own requests and sets the batch status to 503', async () => {
   const broken = { ...keys, sign: () => Promise.reject(new SigningUnavailable('KMS did not sign')) };
   const app = keysignerServer(broken, { tokenKeys: keys });
   const answer = await askKeysigner(app, { requests: [certificate(), accessToken] }, GROUPS);
   expect([answer.status, ...statusesOf(answer)]).toEqual([503, 503, 200]);
 });
 
-describe('a group is refused whole', () => {
+describe('rejects a whole batch', () => {
   test.each([
     ['that is empty', { requests: [] }],
     ['of more than eight', { requests: Array.from({ length: 9 }, () => certificate()) }],
-    ['that is none', certificate()],
+    ['that is malformed', certificate()],
   ])('%s', async (_name, body) => expect((await askKeysigner(keysignerServer(keys), body, GROUPS)).status).toBe(400));
 
-  test('whose caller is unknown, or whose body was changed on the way', async () => {
+  test('with an unknown caller or a modified body', async () => {
     const app = keysignerServer(keys);
     const group = { requests: [certificate(), accessToken] };
     const secret = { ...SECRET, key: '00'.repeat(32) };
@@ -102,7 +102,7 @@ describe('a group is refused whole', () => {
   });
 });
 
-test('eight requests of the greatest length fit in a group', async () => {
+test('a batch fits eight maximum-size requests', async () => {
   const numbers = Object.fromEntries(['n', 'e', 'y', 'p', 'q', 'g'].map((name) => [name, '1'.repeat(1300)]));
   const longest = certificate({ email: 'é'.repeat(255), publicKey: { algorithm: 'DS', ...numbers } });
   const requests = Array.from({ length: 8 }, () => longest);

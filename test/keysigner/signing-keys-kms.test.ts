@@ -1,4 +1,4 @@
-/** The key in KMS, through AWS's own client. Takes some seconds: a KMS that is gone is waited for. */
+/** Tests the KMS backend through the AWS SDK. Takes a few seconds because it waits for retries. */
 
 import { verify } from 'node:crypto';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -31,7 +31,7 @@ async function openKeys(...keyIds: [string, ...string[]]) {
   return keys;
 }
 
-/** Waits until KMS has told the keys. */
+/** Waits until the public keys have been fetched. */
 async function learnt(keys: Awaited<ReturnType<typeof openKeys>>) {
   const endsAt = Date.now() + 60_000;
   for (;;) {
@@ -49,7 +49,7 @@ const isSignedBy = (publicKeyPem: string, cert: string) => {
   return verify('sha256', Buffer.from(`${header}.${payload}`), publicKeyPem, Buffer.from(signature, 'base64url'));
 };
 
-test('a certificate is signed in KMS, under an id that is the hash of the key', async () => {
+test('signs in KMS, using a hash of the key as its id', async () => {
   const { publicKeyPem } = kms.putKey('alias/idp');
   const keys = await openKeys('alias/idp');
   const [{ kid, n, e }] = await learnt(keys);
@@ -59,7 +59,7 @@ test('a certificate is signed in KMS, under an id that is the hash of the key', 
   expect(isSignedBy(publicKeyPem, cert)).toBe(true);
 });
 
-test('further keys are published beside the one that signs', async () => {
+test('publishes additional keys after the signing key', async () => {
   kms.putKey('alias/idp');
   kms.putKey('alias/next');
   const keys = await openKeys('alias/next', 'alias/idp');
@@ -69,7 +69,7 @@ test('further keys are published beside the one that signs', async () => {
   expect((await learnt(await openKeys('alias/next')))[0].kid).toBe(keys.kid());
 });
 
-test('an alias that is given to another key changes nothing until the next start: what is published is what signs', async () => {
+test('keeps signing with the published key after its alias is repointed', async () => {
   const { publicKeyPem } = kms.putKey('alias/idp');
   const keys = await openKeys('alias/idp');
   await learnt(keys);
@@ -78,7 +78,7 @@ test('an alias that is given to another key changes nothing until the next start
   expect(isSignedBy(publicKeyPem, cert)).toBe(true);
 });
 
-test('without KMS a keysigner starts, answers 503 with when to come again, and signs as soon as KMS is there', async () => {
+test('starts without KMS, returns 503 with Retry-After, and recovers when KMS does', async () => {
   kms.gone = true;
   kms.putKey('alias/idp');
   const keys = await openKeys('alias/idp');
@@ -94,7 +94,7 @@ test('without KMS a keysigner starts, answers 503 with when to come again, and s
   expect((await askKeysigner(app, REQUEST)).status).toBe(503);
 });
 
-test('a key that KMS does not have, and a KMS that does not answer, are waited for and no failure', async () => {
+test('treats an unknown key and a KMS timeout as temporary unavailability', async () => {
   const keys = await openKeys('alias/unknown');
   expect(() => keys.published()).toThrow(SigningUnavailable);
   kms.putKey('alias/idp');

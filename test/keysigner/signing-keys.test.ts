@@ -1,4 +1,4 @@
-/** Keys in memory: they sign as others do, and a set that nobody could verify is refused. */
+/** Tests the in-memory signing backend and its key validation. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -18,35 +18,35 @@ const pems = (modulusLength: number) =>
     privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
   });
 
-test('the published key makes the published signature', async () =>
+test('reproduces the RFC 7515 signature', async () =>
   expect(await signingKeysInMemory(RFC_KEY_SET).sign(RFC_SIGNATURE.signingInput)).toBe(RFC_SIGNATURE.signature));
 
-test('the key that signs is published first, wherever it stands in the set', () => {
+test('publishes the signing key first, regardless of its position in the set', () => {
   const previous = { ...current, kid: 'older', state: 'previous' as const, privateKeyPem: undefined };
   const keys = signingKeysInMemory({ keys: [previous, current] });
   expect(keys.kid()).toBe('rfc7515-a2');
   expect(keys.published().map(({ kid }) => kid)).toEqual(['rfc7515-a2', 'older']);
 });
 
-test('a private part of another key is refused', () => {
+test('rejects a mismatched private key', () => {
   const { privateKey: privateKeyPem } = pems(2048);
   expect(() => signingKeysInMemory({ keys: [{ ...current, privateKeyPem }] })).toThrow(
-    'the two parts of key rfc7515-a2 are not of one key',
+    'the public and private keys of rfc7515-a2 do not match',
   );
 });
 
-test('a key that is too short is refused, also one that would only be published', () => {
+test('rejects a short key even if it is only published', () => {
   const { privateKey: privateKeyPem, publicKey: publicKeyPem } = pems(1024);
   const short = { ...current, kid: 'short', privateKeyPem, publicKeyPem };
   expect(() => signingKeysInMemory({ keys: [short] })).toThrow(
-    'key short has 1024 bits, allowed: RSA of 2048 and more',
+    'key short has 1024 bits, expected RSA with at least 2048',
   );
   expect(() => signingKeysInMemory({ keys: [current, { ...short, state: 'next' }] })).toThrow(
     'key short has 1024 bits',
   );
 });
 
-test('a set is read from a file of its owner alone, and what is wrong is told without the key', async () => {
+test('reads only an owner-only key file, and reports errors without key material', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
   const file = join(folder, 'keys.json');
   try {
@@ -56,7 +56,7 @@ test('a set is read from a file of its owner alone, and what is wrong is told wi
     await expect(readSigningKeys(`file:${file}`)).rejects.toThrow('has mode 644, allowed: 600 or 400');
     await chmod(file, 0o600);
     await writeFile(file, JSON.stringify({ keys: [{ ...current, state: 'next' }] }));
-    await expect(readSigningKeys(`file:${file}`)).rejects.toThrow(/has not the shape it must have: keys \(custom\)$/);
+    await expect(readSigningKeys(`file:${file}`)).rejects.toThrow(/does not match its schema: keys \(custom\)$/);
     await writeFile(file, current.privateKeyPem ?? '');
     await expect(readSigningKeys(`file:${file}`)).rejects.toThrow(/keys\.json is not JSON: expected /);
   } finally {

@@ -1,4 +1,4 @@
-/** The six mails, parsed by an independent reader; the transports; the notices of mails that came back. */
+/** Tests email rendering, the SMTP and SES transports, and bounce notifications. */
 
 import { createHash } from 'node:crypto';
 import { createServer } from 'node:http';
@@ -76,7 +76,7 @@ const MAILS: readonly (readonly [Mail, string, string, string, Record<string, st
   ],
 ];
 
-describe.each(MAILS)('the mail $kind', (mail, subject, action, path, headers) => {
+describe.each(MAILS)('the $kind email', (mail, subject, action, path, headers) => {
   const rendered = renderMail(mail, { ...SETTINGS, id: ID });
 
   test('has its subject, its link in both parts and in a header, and its codes', () => {
@@ -89,13 +89,13 @@ describe.each(MAILS)('the mail $kind', (mail, subject, action, path, headers) =>
     expect(rendered.html).toContain(action);
   });
 
-  test('carries what the client said, and lets no markup of it through', () => {
+  test("passes on the client's parameters and escapes markup", () => {
     const query = new URL(rendered.headers['X-Link'] ?? '').searchParams;
     if (path.startsWith('/v1/')) expect(Object.fromEntries(query)).toMatchObject(context);
     expect(rendered.html).not.toContain('r"<');
   });
 
-  test('is in Portuguese for who asks for it', () => {
+  test('is in Portuguese if requested', () => {
     const portuguese = renderMail(
       { ...mail, context: { ...context, acceptLanguage: 'pt-BR,en;q=0.5' } },
       { ...SETTINGS, id: ID },
@@ -119,7 +119,7 @@ test.each([
   expect(mailLanguage(acceptLanguage)).toBe(language),
 );
 
-describe('by SMTP', () => {
+describe('SMTP', () => {
   const startSink = async () => {
     const mailboxes = createMailboxes(Date.now);
     const sink = createSmtpSink({ mailboxes, log: SILENT });
@@ -133,7 +133,7 @@ describe('by SMTP', () => {
     return mailer;
   };
 
-  /** A mail server that takes nobody in. */
+  /** Starts a mail server that rejects all connections. */
   const startClosed = async () => {
     const server = new SMTPServer({
       disabledCommands: ['STARTTLS', 'AUTH'],
@@ -144,7 +144,7 @@ describe('by SMTP', () => {
     return (server.server.address() as AddressInfo).port;
   };
 
-  test('a server that wants to know who sends is told, and a wrong password is no mail', async () => {
+  test('authenticates, and fails with a wrong password', async () => {
     const sent: string[] = [];
     const server = new SMTPServer({
       disabledCommands: ['STARTTLS'],
@@ -171,7 +171,7 @@ describe('by SMTP', () => {
     expect(sent).toEqual(['accounts']);
   });
 
-  test('a mail arrives whole in the box of its address, whatever the case', async () => {
+  test('delivers the complete email to a case-insensitive mailbox', async () => {
     const { mailboxes, port } = await startSink();
     const reset = { kind: 'reset-password', to: 'Some.Body@Example.org', token: TOKEN, code: CODE, context } as const;
     await mailerTo(port).send(reset, ID);
@@ -186,7 +186,7 @@ describe('by SMTP', () => {
     expect(mailboxes.messages('some.body')).toEqual([]);
   });
 
-  test('no header is smuggled in by an address or a service', async () => {
+  test('prevents header injection through the address or service', async () => {
     const { mailboxes, port } = await startSink();
     const mailer = mailerTo(port);
     const verify = (to: string) =>
@@ -199,7 +199,7 @@ describe('by SMTP', () => {
     for (const mail of mailboxes.recent(10)) expect(mail.headers).not.toHaveProperty('x-evil');
   });
 
-  test('whose fault it is that a mail does not leave is told, without the address', async () => {
+  test('classifies failures without including the address', async () => {
     const answers = [
       '550 5.1.1 <andre@example.org> nobody here',
       '451 4.7.1 andre@example.org: come again',
@@ -229,7 +229,7 @@ describe('by SMTP', () => {
     }
   });
 
-  test('the sink keeps a bounded number of mails, the newest', () => {
+  test('the sink keeps only the newest emails', () => {
     const mailboxes = createMailboxes(Date.now);
     for (let index = 0; index < 150; index += 1) {
       mailboxes.add({ id: `${index}`, receivedAt: Date.now(), to: '', subject: '', text: '', html: '', headers: {} }, [
@@ -242,7 +242,7 @@ describe('by SMTP', () => {
   });
 });
 
-/** A service of AWS, as far as these tests go: answers by the target or path that was asked for, or never. */
+/** Starts an AWS stub that responds by target or path. If the callback returns undefined, the request hangs. */
 async function startAws(
   answer: (target: string, body: string) => { status?: number; body: unknown } | undefined,
 ): Promise<string> {
@@ -267,7 +267,7 @@ async function startAws(
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test('by SES a mail goes out as it was made', async () => {
+test('SES sends the email as rendered', async () => {
   let sent = '';
   process.env['AWS_ENDPOINT_URL_SESV2'] = await startAws((_target, body) => {
     sent = Buffer.from(JSON.parse(body).Content.Raw.Data, 'base64').toString();
@@ -280,7 +280,7 @@ test('by SES a mail goes out as it was made', async () => {
   mailer.close();
 });
 
-test('by SES a mail names a configuration set only if one is configured', async () => {
+test('SES uses a configuration set only if one is configured', async () => {
   const named: unknown[] = [];
   process.env['AWS_ENDPOINT_URL_SESV2'] = await startAws((_target, body) => {
     named.push(JSON.parse(body).ConfigurationSetName);
@@ -295,7 +295,7 @@ test('by SES a mail names a configuration set only if one is configured', async 
   expect(named).toEqual(['prod', undefined]);
 });
 
-test('by SES a mail waits for no answer that does not come: it is sent anew, and given up in time', async () => {
+test('SES retries a hung request and aborts at the deadline', async () => {
   let requests = 0;
   const timeIsUp = new AbortController();
   const firstArrived = Promise.withResolvers<void>();
@@ -323,7 +323,7 @@ test('by SES a mail waits for no answer that does not come: it is sent anew, and
   for (const { close } of [impatient, transport]) close();
 });
 
-describe('a mail that came back', () => {
+describe('a bounce notification', () => {
   const bounce = (bounceType: string, emailAddress: string) => ({
     notificationType: 'Bounce',
     bounce: { bounceType, bouncedRecipients: [{ emailAddress }] },
@@ -335,7 +335,7 @@ describe('a mail that came back', () => {
   const bySns = (notification: object) =>
     JSON.stringify({ Type: 'Notification', Message: JSON.stringify(notification) });
 
-  test('is read from its notification, by way of SNS or without', () => {
+  test('is parsed with or without an SNS envelope', () => {
     expect(readBounceMessage(bySns(bounce('Permanent', 'a@example.org')))).toEqual([
       { kind: 'bounce', email: 'a@example.org' },
     ]);
@@ -343,7 +343,7 @@ describe('a mail that came back', () => {
     expect(readBounceMessage(bySns(bounce('Transient', 'a@example.org')))).toEqual([]);
   });
 
-  test('is read from the event of a configuration set as well, which calls its kind otherwise', () => {
+  test('is parsed from a configuration set event', () => {
     const { bounce: permanent } = bounce('Permanent', 'a@example.org');
     const { complaint: complained } = complaint;
     const mail = { messageId: '1', tags: { 'ses:configuration-set': ['prod'] } };
@@ -355,7 +355,7 @@ describe('a mail that came back', () => {
     ]);
   });
 
-  test('that is told by anything else is no notification', () => {
+  test('is not recognized in other messages', () => {
     for (const body of [
       '',
       '{',
@@ -368,7 +368,7 @@ describe('a mail that came back', () => {
       expect(readBounceMessage(body)).toBeUndefined();
   });
 
-  test('leaves the queue once it was dealt with, comes again when that failed, and a poisoned one goes', async () => {
+  test('is deleted once handled, redelivered after a failure, and dropped if invalid', async () => {
     const queue = new Map([
       ['1', bySns(bounce('Permanent', 'a@example.org'))],
       ['2', 'poison'],

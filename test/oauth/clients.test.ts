@@ -1,4 +1,4 @@
-/** Which OAuth clients there are, and which scopes each of them gets. */
+/** Tests the OAuth client registry and the scopes that each client is granted. */
 
 import { describe, expect, test } from '@jest/globals';
 import { decideScope } from '../../app/oauth/authorization.ts';
@@ -19,42 +19,42 @@ const scopeOf = (clientId: string, scope: string, clients = read(NOTES)) => {
 };
 
 describe('a browser', () => {
-  test('gets what there is of the scopes that it asks for', () => {
+  test('gets the supported subset of its requested scopes', () => {
     expect(scopeOf(ANDROID, `profile ${VPN} ${SYNC}`)).toBe(`profile ${SYNC}`);
     expect(scopeOf(ANDROID, VPN)).toBe('INVALID_SCOPES');
   });
 
-  test('that names no scope gets what Sync needs', () => expect(scopeOf(ANDROID, '')).toBe(`profile ${SYNC}`));
+  test('gets the Sync scopes by default', () => expect(scopeOf(ANDROID, '')).toBe(`profile ${SYNC}`));
 
-  test('has the Sync that is its own', () => {
+  test("gets only its own application's Sync scope", () => {
     expect(scopeOf(THUNDERBIRD, '')).toBe(`profile ${THUNDERBIRD_SYNC}`);
     expect(scopeOf(THUNDERBIRD, SYNC)).toBe('INVALID_SCOPES');
     expect(scopeOf(ANDROID, `profile ${THUNDERBIRD_SYNC}`)).toBe('profile');
   });
 
-  test('that an operator adds is one like any other', () => {
+  test('added by the operator behaves like a built-in one', () => {
     const channel = 'urn:ietf:wg:oauth:2.0:oob:oauth-redirect-webchannel';
     const clients = read({ ...NOTES, redirectUri: channel, scope: `profile ${SYNC}`, isBrowser: true });
     expect(scopeOf(NOTES.id, `${VPN} ${SYNC}`, clients)).toBe(SYNC);
   });
 });
 
-describe('a client that is no browser', () => {
-  test('is refused when one scope is not for it', () =>
+describe('a non-browser client', () => {
+  test('is rejected if any scope is not allowed', () =>
     expect(scopeOf(NOTES.id, `profile ${SYNC}`)).toBe('INVALID_SCOPES'));
 
-  test('that names no scope gets its own', () => expect(scopeOf(NOTES.id, '')).toBe('profile'));
+  test('gets its registered scopes by default', () => expect(scopeOf(NOTES.id, '')).toBe('profile'));
 });
 
-test('a client that an operator added before it was known here stays as it was, and may do what it is known for', () => {
+test('a configured client overrides a built-in one and inherits isBrowser', () => {
   const clients = read({ ...NOTES, id: LOCKWISE });
   expect(clients.get(LOCKWISE)).toEqual({ ...NOTES, id: LOCKWISE, isBrowser: true });
 });
 
 test.each([
-  ['the id of Firefox', [{ ...NOTES, id: ANDROID }]],
-  ['an id twice', [NOTES, NOTES]],
-  ['no scope', [{ ...NOTES, scope: '' }]],
-])('%s is refused in a list of clients', (_what, clients) =>
+  ['a Firefox client id', [{ ...NOTES, id: ANDROID }]],
+  ['a duplicate id', [NOTES, NOTES]],
+  ['an empty scope', [{ ...NOTES, scope: '' }]],
+])('rejects a client list with %s', (_what, clients) =>
   expect(addedClients.safeParse(JSON.stringify(clients)).success).toBe(false),
 );

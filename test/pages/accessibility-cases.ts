@@ -1,4 +1,4 @@
-/** Every view of the pages, judged by axe-core: contrast, names, structure, in both colour schemes and in a narrow window. */
+/** Runs axe-core on every view, in both color schemes and in a narrow window. */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import axe, { type AxeResults } from 'axe-core';
@@ -9,16 +9,16 @@ import { syncingDevice } from './sync-data-cases.ts';
 
 const LOOKS = [
   { colorScheme: 'light', width: 1280 },
-  // As wide as a page of 1280 pixels is when it is magnified four times. See WCAG 2.2, 1.4.10
+  // Equivalent to 1280 pixels at 400% zoom. See WCAG 2.2, 1.4.10
   { colorScheme: 'dark', width: 320 },
 ] as const;
 
 export function accessibilityCases(on: OpenedPages): void {
-  describe('have nothing to mend for axe-core', () => {
-    // The pages' own policy forbids scripts in them, but not what the driver brings.
+  describe('have no axe-core violations', () => {
+    // The pages' CSP blocks injected script tags, but not the driver's init scripts.
     beforeEach(() => on.context.addInitScript({ content: axe.source }));
 
-    /** Every fault in what is shown now, a line each. */
+    /** Returns one line per violation in the current view. */
     const faults = async (): Promise<readonly string[]> => {
       const found: string[] = [];
       for (const { colorScheme, width } of LOOKS) {
@@ -38,7 +38,7 @@ export function accessibilityCases(on: OpenedPages): void {
     };
 
     test.each(['reset_password', 'v1/complete_reset_password', 'v1/verify_email', 'v1/complete_unlock_account'])(
-      'in /pages/%s, also when it refuses',
+      'on /pages/%s, including its error state',
       async (path) => {
         await on.page.goto(`${on.accountsUrl}/pages/${path}?email=nobody@example.org`);
         expect(await faults()).toEqual([]);
@@ -51,7 +51,7 @@ export function accessibilityCases(on: OpenedPages): void {
     );
 
     test(
-      'while somebody signs up from Firefox and is waited for',
+      'during sign-up from Firefox and while awaiting verification',
       async () => {
         await simulateFirefox(on.context);
         await on.page.goto(`${on.accountsUrl}/?context=oauth_webchannel_v1&action=signup`);
@@ -65,7 +65,7 @@ export function accessibilityCases(on: OpenedPages): void {
     );
 
     test(
-      'where somebody signs in and sees their devices, with everything open',
+      'on the sign-in form and the fully expanded account page',
       async () => {
         const email = newAddress();
         const client = createAccountsClient({ url: on.accountsUrl });

@@ -1,4 +1,4 @@
-/** The pages for a Firefox that opens them, also where it fails. */
+/** Page tests with a simulated Firefox, including its failure modes. */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
@@ -9,14 +9,14 @@ import { newAddress, type OpenedPages, PASSWORD, STEP_MS } from './opened-pages.
 export function firefoxCases(on: OpenedPages): void {
   const client = () => createAccountsClient({ url: on.accountsUrl });
 
-  describe('that Firefox opens', () => {
+  describe('opened by Firefox', () => {
     let firefox: SimulatedFirefox;
     let email: string;
-    /** The test's own session, which Firefox does not know: any other one is the page's or Firefox's. */
+    /** The test's own session. Any other session belongs to the page or to Firefox. */
     let sessionToken = '0'.repeat(64);
     beforeEach(async () => {
       firefox = await simulateFirefox(on.context);
-      // A password costs more to stretch than a test: the account is made anew only after tests that end this session.
+      // Password hashing is slow, so create a new account only if the previous test revoked this session.
       const attached = await client()
         .attachedClients(sessionToken)
         .catch(() => undefined);
@@ -34,12 +34,12 @@ export function firefoxCases(on: OpenedPages): void {
       await on.page.locator('#sign-in [name=password]').fill(PASSWORD);
       await on.page.keyboard.press('Enter');
     };
-    /** Firefox is signed in already. */
+    /** Gives Firefox an existing session. */
     const haveSession = async () => {
       const session = await client().login({ email, password: PASSWORD });
       firefox.user = { email, uid: session.uid, sessionToken: session.sessionToken };
     };
-    /** What it gets for the code that it was given. */
+    /** Redeems the code that Firefox received. */
     const redeemed = async (): Promise<unknown> => {
       const { code, state, action } = firefox.told.at(-1)?.data ?? {};
       const asked = new URLSearchParams(firefox.query);
@@ -62,7 +62,7 @@ export function firefoxCases(on: OpenedPages): void {
       });
 
     test(
-      'signs it in again though it has a session, for it asked',
+      'sign in again on request even if Firefox has a session',
       async () => {
         await haveSession();
         await on.page.goto(`${on.accountsUrl}/?${firefox.query}`, { waitUntil: 'networkidle' });
@@ -79,7 +79,7 @@ export function firefoxCases(on: OpenedPages): void {
       ['signed out', 'You are signed out.'],
       ['deleted', 'Your account is deleted.'],
     ])(
-      'offers no form that cannot work once the account is %s there',
+      'show no sign-in form after the account is %s',
       async (how, said) => {
         await haveSession();
         await on.page.goto(`${on.accountsUrl}/settings?context=oauth_webchannel_v1`);
@@ -96,7 +96,7 @@ export function firefoxCases(on: OpenedPages): void {
     );
 
     test(
-      'sends a person back to it when it was signed out elsewhere meanwhile, and opens no session',
+      'refer the user to Firefox settings and create no session after a sign-out elsewhere',
       async () => {
         await on.page.goto(`${on.accountsUrl}/?${firefox.query}`, { waitUntil: 'networkidle' });
         firefox.isClosed = true;
@@ -108,8 +108,8 @@ export function firefoxCases(on: OpenedPages): void {
     );
 
     test.each([
-      ['ends the session that it made when Firefox does not take the account', 'login'],
-      ['leaves the session to a Firefox that has the account and not the code', 'oauth_login'],
+      ['revoke the new session if Firefox rejects the account', 'login'],
+      ['keep the session if Firefox accepts the account but rejects the code', 'oauth_login'],
     ])(
       '%s',
       async (_what, command) => {
@@ -125,7 +125,7 @@ export function firefoxCases(on: OpenedPages): void {
     );
 
     test(
-      'says that the password was changed, and what did not work after that',
+      'confirm a password change even if a later step fails',
       async () => {
         const change = async (oldPassword: string, newPassword: string) => {
           await on.page.locator('#change [name=oldPassword]').fill(oldPassword);
@@ -138,18 +138,18 @@ export function firefoxCases(on: OpenedPages): void {
         await on.page.getByText('Change password').first().click();
         firefox.failsAt.add('fxaccounts:change_password');
         await change(PASSWORD, 'the second password');
-        await on.status('Your password is changed. Firefox did not take note of it, and may ask you to sign in again.');
+        await on.status('Your password is changed. Firefox was not updated and may ask you to sign in again.');
         firefox.failsAt.clear();
         await on.context.route('**/attached_clients', (route) => route.fulfill({ status: 400, json: { errno: 107 } }));
         await change('the second password', 'the third password');
-        await on.status('Your password is changed. The list of your devices could not be renewed.');
+        await on.status('Your password is changed. Your device list could not be refreshed.');
         await client().login({ email, password: 'the third password' });
       },
       STEP_MS,
     );
 
     test.each(['android', 'ios'] as const)(
-      'signs in a telephone (%s), which answers questions alone, without waiting for more',
+      'sign in mobile Firefox (%s) without waiting for acknowledgments',
       async (kind) => {
         await on.openAnew();
         firefox = await simulateFirefox(on.context, kind);
@@ -164,7 +164,7 @@ export function firefoxCases(on: OpenedPages): void {
     );
 
     test(
-      'signs in Thunderbird with the keys of its own Sync',
+      'sign in Thunderbird with keys for its own Sync scope',
       async () => {
         await on.openAnew();
         firefox = await simulateFirefox(on.context, 'thunderbird');

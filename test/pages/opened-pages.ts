@@ -1,4 +1,4 @@
-/** The pages of one box for a file of tests, in which each test has a browser's window of its own. */
+/** The page test fixture: one box per test file and a fresh browser context per test. */
 
 import { randomBytes } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, beforeEach, expect } from '@jest/globals';
@@ -16,19 +16,19 @@ export interface OpenedPages {
   readonly tokensUrl: string;
   readonly context: BrowserContext;
   readonly page: Page;
-  /** In place of what is open. @param options `locale`: what the browser asks for. @default en-US */
+  /** Replaces the browser context. @param options `locale` is the browser's language. @default en-US */
   openAnew(options?: { readonly locale: string }): Promise<void>;
-  /** What the page shows of itself. */
+  /** The visible section. */
   shown(): Locator;
-  /** Waits until the page says something. */
+  /** Waits until the status line contains the text. */
   status(text: string): Promise<void>;
-  /** Fills in the form that is shown, for an address that nobody has. */
+  /** Submits the visible sign-up form with a new address. */
   signUp(): Promise<void>;
 }
 
 export const newAddress = () => `${randomBytes(6).toString('hex')}@restmail.test`;
 
-/** To be called in the body of a `describe`. @param parameters of the box, asked for when it starts. */
+/** Call inside a `describe`. @param parameters returns the box's arguments when it starts. */
 export function openPages(parameters: () => readonly string[]): OpenedPages {
   let box: TestBox;
   let browser: Browser;

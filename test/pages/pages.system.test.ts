@@ -1,4 +1,6 @@
-/** A person with a browser: the pages that mails link to, reached through the inbox. Slow: a real Chromium, real scrypt. */
+/**
+ * End-to-end tests of the pages, following email links from the inbox. Slow because they use Chromium and real scrypt.
+ */
 
 import { createHash, randomBytes } from 'node:crypto';
 import { beforeEach, describe, expect, test } from '@jest/globals';
@@ -8,7 +10,7 @@ import { mailsOf } from '../../tools/prove/services/mailbox.ts';
 import { hasBrowser } from '../support/browser.ts';
 import { newAddress, openPages, PASSWORD, STEP_MS } from './opened-pages.ts';
 
-/** A service that knows its users by their accounts here. */
+/** A relying service that signs its users in through OAuth. */
 const NOTES = {
   id: '0123456789abcdef',
   name: 'Notes',
@@ -18,9 +20,9 @@ const NOTES = {
 const PRESSES_MAX = 3;
 const PRESS_MS_MAX = 5000;
 
-(hasBrowser() ? describe : describe.skip)('a person with a browser', () => {
+(hasBrowser() ? describe : describe.skip)('a user in a browser', () => {
   const pages = openPages(() => ['--oauth-clients', JSON.stringify([NOTES])]);
-  /** The one that the person looks at. */
+  /** The active tab. */
   let page: Page;
   beforeEach(() => {
     ({ page } = pages);
@@ -30,9 +32,9 @@ const PRESS_MS_MAX = 5000;
   const shown = () => page.locator('section:not([hidden])');
   const status = (text: string, on: Page = page) => on.getByRole('status').filter({ hasText: text }).waitFor();
 
-  /** Opens the newest mail of an address in the inbox, and follows its link. */
+  /** Opens the newest matching email in the inbox and follows its link. */
   const followMail = async (email: string, subject: string, link: string): Promise<Page> => {
-    // The inbox looks for new mail every few seconds: a press in that very moment is lost, and a person presses again.
+    // The inbox refreshes every few seconds, which can swallow a click, so retry.
     let isOpen = false;
     for (let presses = 1; !isOpen; presses += 1) {
       if (presses > PRESSES_MAX) throw new Error('the mail does not open');
@@ -51,7 +53,7 @@ const PRESS_MS_MAX = 5000;
     return opened;
   };
 
-  test('a page that is opened by another name than the public one leads there, with all that its address says', async () => {
+  test('is redirected from another host name to the public URL, keeping the query', async () => {
     const { origin, port } = new URL(pages.accountsUrl);
     await page.goto(`http://localhost:${port}/pages/reset_password?email=me%40example.org`);
     await page.waitForURL(`${origin}/pages/reset_password`);
@@ -59,7 +61,7 @@ const PRESS_MS_MAX = 5000;
   });
 
   test(
-    'signs up, reads the inbox, and activates the account by a press',
+    'signs up and activates the account from the emailed link',
     async () => {
       const email = newAddress();
       await page.goto(`${pages.accountsUrl}/`);
@@ -76,20 +78,20 @@ const PRESS_MS_MAX = 5000;
 
       const verify = await followMail(email, 'Verify your Firefox Account', 'Activate now');
       await verify.getByRole('button', { name: 'Activate now' }).waitFor();
-      // The code is out of the address bar, and opening the page alone has spent nothing.
+      // The code is removed from the address bar, and loading the page does not consume it.
       expect(verify.url()).toBe(`${pages.accountsUrl}/pages/v1/verify_email`);
       expect((await client().login({ email, password: PASSWORD })).verified).toBe(false);
       await verify.keyboard.press('Enter');
       await status('Your account is active', verify);
       expect((await client().login({ email, password: PASSWORD })).verified).toBe(true);
-      // The page that waited goes on by itself.
+      // The waiting page continues automatically.
       await waiting.getByRole('heading', { name: 'Your account' }).waitFor();
     },
     STEP_MS,
   );
 
   test(
-    'signs up with an address as it was typed, with letters beyond ASCII and a space after it, and is told what is none',
+    'signs up with a non-ASCII address and trailing space, and sees an error for an invalid address',
     async () => {
       const name = `j\u00fcrgen.${randomBytes(6).toString('hex')}`;
       await page.goto(`${pages.accountsUrl}/`);
@@ -98,7 +100,7 @@ const PRESS_MS_MAX = 5000;
       await shown().getByLabel('New password', { exact: true }).fill(PASSWORD);
       await shown().getByLabel('New password again').fill(PASSWORD);
       await page.keyboard.press('Enter');
-      await status('That is no e-mail address');
+      await status('Enter a valid email address');
       await shown().getByLabel('E-mail').fill(`${name}@b\u00fccher.example `);
       await page.keyboard.press('Enter');
       await page.getByRole('heading', { name: 'Confirm your address' }).waitFor();
@@ -109,14 +111,14 @@ const PRESS_MS_MAX = 5000;
   );
 
   test(
-    'sets a new password by mail, and the old one is refused',
+    'resets the password by email, which invalidates the old one',
     async () => {
       const email = newAddress();
       await client().createAccount({ email, password: PASSWORD, preVerified: true });
       await page.goto(`${pages.accountsUrl}/pages/reset_password`);
       await page.getByLabel('E-mail').fill(email);
       await page.getByRole('button', { name: 'Mail me the link' }).click();
-      await status('Look into your mailbox');
+      await status('Check your inbox');
 
       const reset = await followMail(email, 'Reset your Firefox Account password', 'Reset password');
       await reset.getByLabel('New password', { exact: true }).fill('the new password');
@@ -133,7 +135,7 @@ const PRESS_MS_MAX = 5000;
   );
 
   test(
-    'opens a locked account by mail',
+    'unlocks an account by email',
     async () => {
       const email = newAddress();
       await client().createAccount({ email, password: PASSWORD, preVerified: true });
@@ -143,17 +145,17 @@ const PRESS_MS_MAX = 5000;
       await shown().getByLabel('E-mail').fill(email);
       await shown().getByLabel('Password').fill(PASSWORD);
       await page.keyboard.press('Enter');
-      await status('Look into your mailbox for the link that opens it');
+      await status('Check your inbox for the unlock link');
       const unlock = await followMail(email, 'Re-verify your Firefox Account', 'Unlock account');
       await unlock.getByRole('button', { name: 'Unlock account' }).click();
-      await status('Your account is open again', unlock);
+      await status('Your account is unlocked', unlock);
       expect((await client().login({ email, password: PASSWORD })).verified).toBe(true);
     },
     STEP_MS,
   );
 
   test(
-    'signs in once for all reloads of the tab, signs a device out, changes the password, and ends the account',
+    'stays signed in across reloads, signs out a device, changes the password and deletes the account',
     async () => {
       const email = newAddress();
       const { sessionToken } = await client().createAccount({ email, password: PASSWORD, preVerified: true });
@@ -162,13 +164,13 @@ const PRESS_MS_MAX = 5000;
       await shown().getByLabel('E-mail').fill(email);
       await page.locator('#sign-in').getByLabel('Password').fill('not the password');
       await page.keyboard.press('Enter');
-      await status('The password is not right');
+      await status('The password is incorrect');
       await page.locator('#sign-in').getByLabel('Password').fill(PASSWORD);
       await page.keyboard.press('Enter');
       await page.getByRole('heading', { name: 'Your account' }).waitFor();
       await page.reload();
       await page.getByRole('button', { name: 'Sign out: My laptop, node, this hour' }).click();
-      await status('It is signed out');
+      await status('That device or app is signed out');
       await expect(client().sessionStatus(sessionToken)).rejects.toMatchObject({ errno: 110 });
       expect(await page.getByRole('listitem').allTextContents()).toEqual(['Chrome on Linuxyou are here']);
       const other = await pages.context.newPage();
@@ -209,7 +211,7 @@ const PRESS_MS_MAX = 5000;
       await page.getByRole('button', { name: 'Activate now' }).click();
       await page.getByLabel('Password').fill("a stranger's password");
       await page.keyboard.press('Enter');
-      await status('The password is not right');
+      await status('The password is incorrect');
       await page.getByLabel('Password').fill(PASSWORD);
       await page.keyboard.press('Enter');
       await status('Your account is active');
@@ -219,7 +221,7 @@ const PRESS_MS_MAX = 5000;
   );
 
   test(
-    'is told when a link is incomplete or was used up',
+    'sees an error for an incomplete or invalid link',
     async () => {
       await page.goto(`${pages.accountsUrl}/pages/v1/verify_email?uid=abcd`);
       await page.getByRole('button', { name: 'Activate now' }).click();
@@ -235,7 +237,7 @@ const PRESS_MS_MAX = 5000;
   );
 
   test(
-    'is led on only by a press, and only to where the service leads',
+    'gets a link instead of a redirect, and only to the allowed domain',
     async () => {
       const email = newAddress();
       const session = await client().createAccount({
@@ -263,7 +265,7 @@ const PRESS_MS_MAX = 5000;
   );
 
   test(
-    'is told to sign in again when another device ended the session, and keeps the place that the keyboard was at',
+    'is prompted to sign in, with keyboard focus set, after another device revokes the session',
     async () => {
       const email = newAddress();
       const { sessionToken } = await client().createAccount({ email, password: PASSWORD, preVerified: true });
@@ -291,7 +293,7 @@ const PRESS_MS_MAX = 5000;
         true,
       );
 
-      // Nor is the account shown to who reloads the page, or comes back to its tab.
+      // The same happens after a reload or on returning to the tab.
       for (const look of [
         () => page.reload(),
         () => page.evaluate(`document.dispatchEvent(new Event('visibilitychange'))`),
@@ -306,7 +308,7 @@ const PRESS_MS_MAX = 5000;
   );
 
   test(
-    'signs in to a service that sent them here, which gets a code at its own address and at no other',
+    'signs in to a relying service, which gets the code only at its registered URI',
     async () => {
       const email = newAddress();
       const { uid } = await client().createAccount({ email, password: PASSWORD, preVerified: true });
@@ -350,7 +352,7 @@ const PRESS_MS_MAX = 5000;
   );
 
   test(
-    'reads the pages in Portuguese when that is what the browser asks for',
+    'sees Portuguese pages if the browser requests them',
     async () => {
       await pages.openAnew({ locale: 'pt-BR' });
       ({ page } = pages);

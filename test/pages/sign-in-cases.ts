@@ -38,7 +38,7 @@ export function signInCases(on: OpenedPages): void {
       [{ state: undefined }, 'missing or invalid value: state'],
       [{ scope: '', keys_jwk: 'broken' }, 'missing or invalid value: keys_jwk'],
     ])(
-      'say why a request with %p is refused',
+      'explain why a request with %p is rejected',
       async (changes, reason) => {
         const parameters = Object.entries({ ...AUTHORIZATION, ...changes }).filter(([, value]) => value !== undefined);
         await signIn(String(new URLSearchParams(parameters)));
@@ -64,19 +64,19 @@ export function signInCases(on: OpenedPages): void {
     );
 
     test(
-      'name the missing https when Firefox does not answer an insecure page',
+      'ask for HTTPS when Firefox does not respond to an insecure page',
       async () => {
         const firefox = await simulateFirefox(on.context);
         firefox.isClosed = true;
         await on.context.addInitScript("Object.defineProperty(window, 'isSecureContext', { value: false })");
         await signIn(firefox.query);
-        expect(await refusal()).toContain('Open this one by its https address');
+        expect(await refusal()).toContain('Open this page at its https address');
       },
       STEP_MS,
     );
 
     test(
-      'say that the account has no room for another device, and show the list to make room',
+      'report the device limit and show the device list',
       async () => {
         const firefox = await simulateFirefox(on.context);
         await on.page.route('**/v1/account/devices', (route) => route.fulfill({ json: Array(500).fill({}) }));

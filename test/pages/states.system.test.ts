@@ -1,4 +1,4 @@
-/** The pages in states that are rare, all on one box, whose mail server is the test's. Slow: a real browser. */
+/** Tests uncommon page states on one box with a test-controlled mail server. Slow because it uses a real browser. */
 
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -15,7 +15,7 @@ import { syncDataCases } from './sync-data-cases.ts';
   const mails = { areTaken: true, taken: 0 };
   const mailServer = new SMTPServer({
     disabledCommands: ['STARTTLS', 'AUTH'],
-    // Not when it is called: the service keeps a connection that it has.
+    // Reject at MAIL FROM rather than on connect, because the service reuses connections.
     onMailFrom: (_address, _session, answer) =>
       answer(mails.areTaken ? null : Object.assign(new Error('closed'), { responseCode: 421 })),
     onData: (stream, _session, done) => {
@@ -31,7 +31,7 @@ import { syncDataCases } from './sync-data-cases.ts';
   afterAll(() => new Promise<void>((resolve) => mailServer.close(() => resolve())));
 
   test(
-    'say while the mail server takes no mail, and ask for it again when it does',
+    'report a failed verification email and resend it on request',
     async () => {
       Object.assign(mails, { areTaken: false, taken: 0 });
       await on.page.goto(`${on.accountsUrl}/?action=signup`);
@@ -40,7 +40,7 @@ import { syncDataCases } from './sync-data-cases.ts';
       await unsent.waitFor();
       mails.areTaken = true;
       await on.page.getByRole('button', { name: 'Mail it again' }).click();
-      await on.status('We are trying it again now');
+      await on.status('We are retrying now');
       await unsent.waitFor({ state: 'hidden' });
       expect(mails.taken).toBe(1);
     },
@@ -48,7 +48,7 @@ import { syncDataCases } from './sync-data-cases.ts';
   );
 
   test(
-    'say so too to who forgot the password',
+    'report a failed reset email and resend it on request',
     async () => {
       Object.assign(mails, { areTaken: false, taken: 0 });
       const email = newAddress();
@@ -65,7 +65,7 @@ import { syncDataCases } from './sync-data-cases.ts';
       await unsent.waitFor();
       mails.areTaken = true;
       await send.click();
-      await on.status('We are trying it again now');
+      await on.status('We are retrying now');
       await unsent.waitFor({ state: 'hidden' });
       expect(mails.taken).toBe(1);
     },

@@ -1,4 +1,4 @@
-/** What the page of the account says of Firefox Sync, and how it deletes what is stored. */
+/** Tests how the account page shows and deletes Firefox Sync data. */
 
 import { expect, test } from '@jest/globals';
 import { type AccountsClient, createAccountsClient } from '../../app/client/client.ts';
@@ -8,7 +8,7 @@ import { newAddress, type OpenedPages, PASSWORD, STEP_MS } from './opened-pages.
 const FIREFOX = '5882386c6d801776';
 const SYNC = 'https://identity.mozilla.com/apps/oldsync';
 
-/** The way of a Firefox to its storage. @returns a function that stores so many characters in a collection */
+/** Gets a storage token as Firefox does. @returns a function that stores a payload of the given size in a collection */
 export async function syncingDevice(client: AccountsClient, sessionToken: string, tokensUrl: string) {
   const asked = { clientId: FIREFOX, scope: SYNC };
   const { access_token: accessToken } = await client.accessToken(sessionToken, asked);
@@ -40,7 +40,7 @@ export function syncDataCases(on: OpenedPages): void {
   };
 
   test(
-    'say how much is stored and which device used Sync, and delete it all by the keyboard and the password',
+    'show storage usage and last sync time, and delete the data by keyboard with the password',
     async () => {
       const { email, sessionToken } = await newAccount();
       await client().putDevice(sessionToken, { name: 'My laptop', type: 'desktop' });
@@ -57,14 +57,14 @@ export function syncDataCases(on: OpenedPages): void {
       const deletion = on.page.locator('#deletion');
       await deletion.locator('summary').focus();
       await on.page.keyboard.press('Enter');
-      await deletion.getByText('upload what they have again at their next sync').waitFor();
+      await deletion.getByText('upload their data again at their next sync').waitFor();
       await on.page.keyboard.press('Tab');
       await on.page.keyboard.type('another password');
       await on.page.keyboard.press('Enter');
-      await on.status('The password is not right');
+      await on.status('The password is incorrect');
       await deletion.getByLabel('Password').fill(PASSWORD);
       await on.page.keyboard.press('Enter');
-      await on.status('What was stored is deleted');
+      await on.status('Your stored data has been deleted');
       await on.shown().getByText('Nothing yet.').waitFor();
       expect(await deletion.isVisible()).toBe(false);
       expect((await client().syncData(sessionToken)).collections).toEqual({});
@@ -78,13 +78,13 @@ export function syncDataCases(on: OpenedPages): void {
 
   test.each([
     [
-      'another service has it',
+      'the data is on an external node',
       { json: { isStoredHere: false, collections: {} } },
       'Another service stores what you sync',
     ],
-    ['nobody can say', { status: 400, json: { errno: 999 } }, 'could not be found out now'],
+    ['the usage request fails', { status: 400, json: { errno: 999 } }, 'is not available right now'],
   ])(
-    'show the devices alone where %s',
+    'show only the devices if %s',
     async (_where, answer, text) => {
       const { email } = await newAccount();
       await on.context.route('**/account/sync_data', (route) => route.fulfill(answer));

@@ -1,4 +1,4 @@
-/** What the token server makes of messages in the queue of account events. */
+/** Tests how the token server handles messages from the account event queue. */
 
 import { expect, test } from '@jest/globals';
 import { createAccountEvents } from '../../app/tokenserver/account-events.ts';
@@ -37,24 +37,24 @@ test.each([
     { kind: 'password-set', email: EMAIL, generation: 6 },
   ],
   [
-    'an address for a uid',
+    'an event with an address as its uid',
     { event: 'delete', uid: `${UID}@other.example` },
     { kind: 'delete', email: `${UID}@other.example` },
   ],
   [
-    'an issuer beside the uid',
+    'an event with an issuer',
     { event: 'delete', uid: UID, iss: 'other.example' },
     { kind: 'delete', email: `${UID}@other.example` },
   ],
-])('%s ends what it should', async (_what, message, expected) => {
+])('applies %s', async (_what, message, expected) => {
   expect(await applied(message)).toEqual(expected);
   expect(await applied(message, { bySns: false })).toEqual(expected);
 });
 
 test.each([
-  ['another event', { event: 'login', uid: UID }],
-  ['a password without a generation', { event: 'reset', uid: UID }],
-  ['no user', { event: 'delete' }],
+  ['an unrelated event', { event: 'login', uid: UID }],
+  ['a reset without a generation', { event: 'reset', uid: UID }],
+  ['an event without a uid', { event: 'delete' }],
   ['a list', []],
   ['nothing', null],
-])('%s ends nothing, and is done with', async (_what, message) => expect(await applied(message)).toBeUndefined());
+])('ignores a message with %s', async (_what, message) => expect(await applied(message)).toBeUndefined());

@@ -1,4 +1,4 @@
-/** What a token server's settings may be, above all where strangers reach it. */
+/** Tests validation of the token server's configuration, especially for production. */
 
 import { expect, test } from '@jest/globals';
 import { SYNC_SCOPE } from '../../app/oauth/scopes.ts';
@@ -28,7 +28,7 @@ function faultsOf(changes: Readonly<Record<string, string | undefined>>): readon
   return [];
 }
 
-test('settings of production are taken', () => expect(faultsOf({})).toEqual([]));
+test('accepts valid production settings', () => expect(faultsOf({})).toEqual([]));
 
 test.each([
   ['plain http', { TOKENSERVER_PUBLIC_URL: 'http://tokens.example.org' }, ['TOKENSERVER_PUBLIC_URL']],
@@ -39,19 +39,19 @@ test.each([
     ['TOKENSERVER_OTHER_ISSUERS'],
   ],
   ['any issuer', { TOKENSERVER_ANY_ISSUER: 'true' }, ['TOKENSERVER_ANY_ISSUER']],
-  ['users of load generators', { TOKENSERVER_LOADTEST_KEY: 'file:/d/3' }, ['TOKENSERVER_LOADTEST_KEY']],
-  ['web hooks that nobody signs', { TOKENSERVER_WEBHOOK_AUDIENCE: 'abc' }, ['TOKENSERVER_WEBHOOK_AUDIENCE']],
-  ['half a certificate', { TOKENSERVER_TLS_PRIVATE_KEY_FILE: '/k' }, ['TOKENSERVER_TLS_CERTIFICATE_FILE']],
-])('production does not take %s', (_what, changes, faults) => expect(faultsOf(changes)).toEqual(faults));
+  ['a load generator key', { TOKENSERVER_LOADTEST_KEY: 'file:/d/3' }, ['TOKENSERVER_LOADTEST_KEY']],
+  ['a webhook without an OAuth server', { TOKENSERVER_WEBHOOK_AUDIENCE: 'abc' }, ['TOKENSERVER_WEBHOOK_AUDIENCE']],
+  ['a TLS key without a certificate', { TOKENSERVER_TLS_PRIVATE_KEY_FILE: '/k' }, ['TOKENSERVER_TLS_CERTIFICATE_FILE']],
+])('production rejects %s', (_what, changes, faults) => expect(faultsOf(changes)).toEqual(faults));
 
-test('the key that anybody can compute is for loopback alone, and other keys are not for production', () => {
+test('in loadtest, the well-known key is allowed only on loopback', () => {
   const loadtest = { TOKENSERVER_ENVIRONMENT: 'loadtest', TOKENSERVER_LOADTEST_KEY: 'well-known' };
   expect(faultsOf(loadtest)).toEqual(['TOKENSERVER_LOADTEST_KEY']);
   expect(faultsOf({ ...loadtest, TOKENSERVER_LISTEN_HOST: '127.0.0.1' })).toEqual([]);
   expect(faultsOf({ ...loadtest, TOKENSERVER_LOADTEST_KEY: 'secretsmanager:loadtest/key' })).toEqual([]);
 });
 
-test('the service tells whose word it takes', () => {
+test('the discovery document lists the trusted issuers', () => {
   const others = { TOKENSERVER_OTHER_ISSUERS: 'https://a.example', TOKENSERVER_OAUTH_URL: 'https://oauth.example' };
   const trusted = ['accounts.example.org', 'a.example'];
   expect(discoveryOf(readTokenserverConfig({ ...GOOD, ...others }))).toEqual({

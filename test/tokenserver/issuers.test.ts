@@ -1,4 +1,4 @@
-/** Learning the keys of issuers, from honest ones and from others. */
+/** Tests issuer key discovery and trust, with well-behaved and hostile issuers. */
 
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -41,7 +41,7 @@ const issuersAt = (url: string, options: Partial<IssuersOptions> = {}) => {
   return { host, issuers: createIssuers({ trusted: new Map([[host, url]]), ...none, ...options }) };
 };
 
-test('keys are read in both places, asked for once at a time and once an hour', async () => {
+test('reads both key fields, shares concurrent fetches and caches for an hour', async () => {
   let asked = 0;
   const url = await serve((request, response) => {
     asked += 1;
@@ -58,7 +58,7 @@ test('keys are read in both places, asked for once at a time and once an hour', 
   expect(asked).toBe(2);
 });
 
-test('keys of yesterday are used while the issuer is away', async () => {
+test('uses stale keys while the issuer is down', async () => {
   let isAway = false;
   const url = await serve((request, response) => {
     if (isAway) response.writeHead(500).end();
@@ -71,12 +71,12 @@ test('keys of yesterday are used while the issuer is away', async () => {
   expect(await issuers.keysOf(host)).toHaveLength(1);
 });
 
-test('an issuer that disowns its keys has none', async () => {
+test('a disabled issuer has no keys', async () => {
   const { host, issuers } = issuersAt(await serve(documentOf({ disabled: true, keys: [KEY] })));
   expect(await issuers.keysOf(host)).toEqual([]);
 });
 
-describe('an issuer is unavailable within its time, and asked again half a minute later, when it', () => {
+describe('an issuer is reported unavailable within the timeout, and retried after 30 s, when it', () => {
   const hostile: readonly (readonly [string, RequestListener])[] = [
     [
       'sends a huge body',
@@ -91,10 +91,16 @@ describe('an issuer is unavailable within its time, and asked again half a minut
       },
     ],
     ['sends nothing', () => undefined],
-    ['sends another type', (_request, response) => response.writeHead(200, { 'content-type': 'text/html' }).end('{}')],
-    ['sends no JSON', (_request, response) => response.writeHead(200, { 'content-type': 'application/json' }).end('{')],
+    [
+      'sends the wrong content type',
+      (_request, response) => response.writeHead(200, { 'content-type': 'text/html' }).end('{}'),
+    ],
+    [
+      'sends invalid JSON',
+      (_request, response) => response.writeHead(200, { 'content-type': 'application/json' }).end('{'),
+    ],
     ['sends a redirect', (_request, response) => response.writeHead(302, { location: 'http://127.0.0.1/' }).end()],
-    ['sends keys that are no list', documentOf({ keys: 5 })],
+    ['sends keys that are not an array', documentOf({ keys: 5 })],
     ['breaks the connection', (request) => request.socket.destroy()],
   ];
   const hanging = ['sends a body that never ends', 'sends nothing'];
@@ -118,14 +124,14 @@ describe('an issuer is unavailable within its time, and asked again half a minut
   );
 });
 
-describe('who may speak for whom', () => {
-  test('those who are trusted speak for everybody, and others for nobody', async () => {
+describe('issuer trust', () => {
+  test('configured issuers are trusted for all hosts, and others for none', async () => {
     const { host, issuers } = issuersAt('http://127.0.0.1:1');
     expect(await issuers.maySpeakFor(host, 'example.org')).toBe(true);
     expect(await issuers.maySpeakFor('example.org', 'example.org')).toBe(false);
   });
 
-  test('an issuer whose key is given speaks for its own users, and nobody is asked', async () => {
+  test('an issuer with a preconfigured key is trusted only for its own users, without a fetch', async () => {
     const known = new Map([['loadtest.local', ['key']]]);
     const { issuers } = issuersAt('http://127.0.0.1:1', { known });
     expect(await issuers.keysOf('loadtest.local')).toEqual(['key']);
@@ -133,7 +139,7 @@ describe('who may speak for whom', () => {
     expect(await issuers.maySpeakFor('loadtest.local', 'example.org')).toBe(false);
   });
 
-  test('where anybody may, hosts speak for their own users and can hand them on, a few times', async () => {
+  test('with any issuer allowed, hosts certify their own users and may delegate a limited number of times', async () => {
     const mock = new MockAgent();
     mock.disableNetConnect();
     const says = (host: string, document: unknown) =>
@@ -156,7 +162,7 @@ describe('who may speak for whom', () => {
     await mock.close();
   });
 
-  test('a host that strangers name is never one of ours', async () => {
+  test('never connects to a client-supplied host with a private address', async () => {
     const guardedAgent = createGuardedAgent({
       connectionsMax: 1,
       timeoutMs: 30_000,

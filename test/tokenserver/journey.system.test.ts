@@ -1,4 +1,7 @@
-/** The whole way of a person who syncs, with the client that people have: sign-up, certificate, assertion, token, storage, and the end of each. Slow: real scrypt. */
+/**
+ * End-to-end Sync flow with fxa-js-client: sign-up, certificate, assertion, token, storage and revocation. Slow because
+ * it uses real scrypt.
+ */
 
 import { createHash } from 'node:crypto';
 import { createRequire } from 'node:module';
@@ -55,7 +58,7 @@ afterAll(async () => {
   await node?.stop();
 }, STEP_MS);
 
-/** A browser's certificate and key, and the client state of its own kB. */
+/** Returns a browser's key, certificate and client state. */
 async function credentialsOf(session: Session) {
   const key = createAssertionKey();
   const { cert } = await client.certificateSign(session.sessionToken, key.publicKey, HOUR_MS);
@@ -74,7 +77,7 @@ async function askToken({ key, cert, clientState }: Awaited<ReturnType<typeof cr
 let first: Awaited<ReturnType<typeof credentialsOf>>;
 
 test(
-  'a new person gets a token, which the storage node takes',
+  'a new user gets a token that the storage node accepts',
   async () => {
     first = await credentialsOf(await client.signUp(EMAIL, PASSWORD, { preVerified: true, keys: true }));
     const { status, body } = await askToken(first);
@@ -90,7 +93,7 @@ test(
 );
 
 test(
-  'a second device of the same person gets the same place',
+  'a second device gets the same endpoint',
   async () => {
     const second = await credentialsOf(await client.signIn(EMAIL, PASSWORD, { keys: true }));
     const [one, other] = [await askToken(first), await askToken(second)];
@@ -100,7 +103,7 @@ test(
 );
 
 test(
-  'a browser of today, which brings an access token, gets the same place too',
+  'a browser with an OAuth access token gets the same endpoint',
   async () => {
     const accounts = createAccountsClient({ url: box.accountsUrl });
     const session = await accounts.login({ email: EMAIL, password: PASSWORD });
@@ -117,7 +120,7 @@ test(
 );
 
 test(
-  'from the moment of a password change the old certificate is worth nothing, and the new one has the same place',
+  'a password change immediately invalidates the old certificate and keeps the endpoint',
   async () => {
     const before = await askToken(first);
     await client.passwordChange(EMAIL, PASSWORD, NEW_PASSWORD, { keys: true });
@@ -132,7 +135,7 @@ test(
 );
 
 test(
-  'from the moment of its deletion an account gets no token',
+  'a deleted account immediately stops getting tokens',
   async () => {
     expect((await askToken(first)).status).toBe(200);
     await client.accountDestroy(EMAIL, NEW_PASSWORD);

@@ -1,4 +1,4 @@
-/** Which secret tokens are signed with, while secrets change. */
+/** Tests which secret signs tokens during rotation. */
 
 import { beforeEach, expect, test } from '@jest/globals';
 import { secretsOf, signingSecretOf } from '../../app/assignments/node-secrets.ts';
@@ -41,14 +41,14 @@ beforeEach(() => {
   minter = createMinter({ secret: stored, readSecret, now: () => now, log: SILENT });
 });
 
-/** Which of the node's secrets signed a token that is made now. */
+/** Mints a token and returns the index of the secret that signed it. */
 async function signedBy(): Promise<number> {
   const { id } = await minter.mint(USER, 300);
   const payload = JSON.parse(Buffer.from(id, 'base64url').subarray(0, -32).toString());
   return secretsOf(stored.nodeSecrets, NODE).findIndex((secret) => createTokenSigner(secret)(payload).id === id);
 }
 
-test('a new secret signs from its time on, and not before', async () => {
+test('a new secret is used only from its start time', async () => {
   stored = withNewNodeSecret(stored, { node: NODE, now, from: BIRTH + HOUR_MS, others: 'kept' });
   expect(await signedBy()).toBe(0);
   now += HOUR_MS - 1000;
@@ -59,14 +59,14 @@ test('a new secret signs from its time on, and not before', async () => {
   expect(await signedBy()).toBe(1);
 });
 
-test('a secret that was replaced signs nothing half a minute later', async () => {
+test('a dropped secret is no longer used after 30 s', async () => {
   stored = withNewNodeSecret(stored, { node: NODE, now, from: now, others: 'dropped' });
   now += 30_001;
   await signedBy();
   expect(await signedBy()).toBe(0);
 });
 
-test('a node that was given its secret just now has tokens at once', async () => {
+test("a new node's secret is picked up within a second", async () => {
   const node = 'https://node2.example.org';
   await expect(minter.mint({ ...USER, node }, 300)).rejects.toMatchObject({ code: 'UNAVAILABLE' });
   stored = withNodeSecret(stored, { node, now });
@@ -74,7 +74,7 @@ test('a node that was given its secret just now has tokens at once', async () =>
   await expect(minter.mint({ ...USER, node }, 300)).resolves.toHaveProperty('id');
 });
 
-test('while the secret cannot be read, tokens are made with the one known', async () => {
+test('the cached secret is used while reloading fails', async () => {
   isReadable = false;
   now += HOUR_MS;
   expect(await signedBy()).toBe(0);
@@ -84,13 +84,13 @@ test('while the secret cannot be read, tokens are made with the one known', asyn
 test.each([
   ['after hours without a request', 8 * HOUR_MS],
   ['after the clock was set back', -HOUR_MS],
-])('%s the first token is signed with what the node has now', async (_when, passed) => {
+])('%s, the first token uses the current secret', async (_when, passed) => {
   stored = withNewNodeSecret(stored, { node: NODE, now, from: now - 2 * HOUR_MS, others: 'dropped' });
   now += passed;
   expect(await signedBy()).toBe(0);
 });
 
-test('a secret is kept for as long as a token that it signed may be good, and of too many none is dropped early', () => {
+test('a secret is retained while its tokens may be valid, even at the secret limit', () => {
   const rotated = (at: number) =>
     withNewNodeSecret(stored, { node: NODE, now: at, from: at + HOUR_MS, others: 'kept' });
   const count = () => secretsOf(stored.nodeSecrets, NODE).length;
@@ -100,10 +100,10 @@ test('a secret is kept for as long as a token that it signed may be good, and of
   stored = rotated(BIRTH + 28 * HOUR_MS);
   expect(count()).toBe(3);
   for (let times = 1; times <= 5; times += 1) stored = rotated(BIRTH + (28 + times) * HOUR_MS);
-  expect(() => rotated(BIRTH + 34 * HOUR_MS)).toThrow(`${NODE} has 8 secrets that tokens may be signed with`);
+  expect(() => rotated(BIRTH + 34 * HOUR_MS)).toThrow(`${NODE} already has the maximum of 8 secrets`);
 });
 
-test('a secret that waits for its node signs once the node takes it, and is no other one when it is asked for again', async () => {
+test('a pending secret survives a repeated rotation and activates once the node accepts it', async () => {
   const asked = { node: NODE, others: 'kept' } as const;
   stored = withNewNodeSecret(stored, { ...asked, now, from: undefined });
   const [, waiting = ''] = secretsOf(stored.nodeSecrets, NODE);
@@ -120,7 +120,7 @@ test('a secret that waits for its node signs once the node takes it, and is no o
   expect(await signedBy()).toBe(1);
 });
 
-test('a secret that waits for its time signs at once when that is asked for', () => {
+test('a scheduled secret can be activated early', () => {
   stored = withNewNodeSecret(stored, { node: NODE, now, from: now + HOUR_MS, others: 'kept' });
   const [, waiting = ''] = secretsOf(stored.nodeSecrets, NODE);
   stored = withNewNodeSecret(stored, { node: NODE, now: now + 60_000, from: now + 60_000, others: 'kept' });

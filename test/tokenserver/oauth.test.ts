@@ -1,4 +1,4 @@
-/** Bearer tokens and signed events of an OAuth server: real ones, by an independent library, and all others. */
+/** Tests valid and invalid OAuth bearer tokens and webhook events, signed with jose. */
 
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -81,7 +81,7 @@ const ask = async (token: string, headers: Readonly<Record<string, string>> = { 
 };
 
 describe('a bearer token', () => {
-  test('is as good as an assertion, and its user is the same', async () => {
+  test('identifies the same user as an assertion', async () => {
     const byToken = await ask(await sign(CLAIMS));
     expect(byToken.status).toBe(200);
     const claims = { 'fxa-generation': 1_700_000_000_001, 'fxa-keysChangedAt': 1_700_000_000_000 };
@@ -91,7 +91,7 @@ describe('a bearer token', () => {
     expect(verifications).toBe(0);
   });
 
-  test('of Thunderbird leads to a storage of its own', async () => {
+  test('for Thunderbird gets separate storage', async () => {
     const [firefox, thunderbird] = [
       await ask(await sign(CLAIMS)),
       await ask(await sign({ ...CLAIMS, scope: `profile ${THUNDERBIRD_SYNC_SCOPE}` })),
@@ -104,19 +104,19 @@ describe('a bearer token', () => {
   });
 
   test.each([
-    ['of another scope', { ...CLAIMS, scope: 'profile' }, {}],
+    ['with another scope', { ...CLAIMS, scope: 'profile' }, {}],
     ['without a user', { ...CLAIMS, sub: undefined }, {}],
     ['without a client', { ...CLAIMS, client_id: undefined }, {}],
     ['that is an id token', CLAIMS, { type: 'JWT' }],
-    ['that is old', CLAIMS, { expires: '-1s' }],
-  ])('%s is refused', async (_what, claims, options) =>
+    ['that has expired', CLAIMS, { expires: '-1s' }],
+  ])('%s is rejected', async (_what, claims, options) =>
     expect(await ask(await sign(claims as JWTPayload, options))).toMatchObject({
       status: 401,
       word: 'invalid-credentials',
     }),
   );
 
-  test('of another key is refused, whatever it says of its key', async () => {
+  test('signed by another key is rejected regardless of its kid', async () => {
     for (const kid of ['k1', 'k2'])
       expect(await ask(await sign(CLAIMS, { by: strangers, kid }))).toMatchObject({
         status: 401,
@@ -126,20 +126,20 @@ describe('a bearer token', () => {
 
   test.each([
     ['no key id', {}, 'invalid-key-id'],
-    ['a key id that is none', { 'x-keyid': 'x' }, 'invalid-credentials'],
+    ['a malformed key id', { 'x-keyid': 'x' }, 'invalid-credentials'],
     ['another client state', { 'x-keyid': KEY_ID, 'x-client-state': 'cd'.repeat(16) }, 'invalid-client-state'],
-  ])('with %s is refused', async (_what, headers, word) =>
+  ])('with %s is rejected', async (_what, headers, word) =>
     expect(await ask(await sign(CLAIMS), headers as Record<string, string>)).toMatchObject({ status: 401, word }),
   );
 
-  test('is no worse for a server that does not publish its keys now', async () => {
+  test('gets 503 rather than 401 if the keys cannot be fetched', async () => {
     isPublishing = false;
     const answer = await ask(await sign(CLAIMS));
     isPublishing = true;
     expect(answer).toMatchObject({ status: 503, word: 'error' });
   });
 
-  test('is good as long as the server is away that published its keys once', async () => {
+  test('verifies with cached keys while the OAuth server is down', async () => {
     const [token, unknownKey] = [await sign(CLAIMS), await sign(CLAIMS, { kid: 'k2' })];
     expect((await ask(token)).status).toBe(200);
     isPublishing = false;
@@ -151,7 +151,7 @@ describe('a bearer token', () => {
     expect(unknown).toMatchObject({ status: 503, word: 'error' });
   });
 
-  test('that tells when the key was made is good with that key alone', async () => {
+  test('with keysChangedAt is accepted only with a matching key id', async () => {
     const token = await sign({ ...CLAIMS, 'fxa-keysChangedAt': 1_700_000_000_000 });
     expect((await ask(token)).status).toBe(200);
     const [, state] = KEY_ID.split('-');
@@ -162,14 +162,14 @@ describe('a bearer token', () => {
       });
   });
 
-  test('with a key of years from now is refused: it would shut out every true one', async () => {
+  test('with a future key timestamp is rejected, since it would lock out the real key', async () => {
     const later = `${Date.now() + 2 * 86_400_000}-${KEY_ID.split('-').slice(1).join('-')}`;
     const token = await sign({ ...CLAIMS, 'fxa-generation': undefined });
     expect(await ask(token, { 'x-keyid': later })).toMatchObject({ status: 401, word: 'invalid-credentials' });
     expect((await ask(token)).status).toBe(200);
   });
 
-  test('that is no JWT is asked about once, at the server that gave it', async () => {
+  test('that is not a JWT is verified remotely and cached', async () => {
     const granted = { user: UID, client_id: 'x', scope: [SYNC_SCOPE], generation: null };
     opaque.set('deadbeef', { status: 200, body: granted });
     for (let times = 0; times < 3; times += 1) expect((await ask('deadbeef')).status).toBe(200);
@@ -180,7 +180,7 @@ describe('a bearer token', () => {
   });
 });
 
-describe('where the accounts service itself gives out the tokens', () => {
+describe('when the accounts service issues the tokens', () => {
   beforeEach(async () => {
     await service.close();
     service = await startTokenService({
@@ -188,14 +188,14 @@ describe('where the accounts service itself gives out the tokens', () => {
     });
   });
 
-  test('they name it', async () => {
+  test('the issuer claim must match', async () => {
     expect((await ask(await sign({ ...CLAIMS, iss: ISSUER_URL, aud: CLAIMS.client_id }))).status).toBe(200);
     const refused = { status: 401, word: 'invalid-credentials' };
     expect(await ask(await sign({ ...CLAIMS, iss: 'https://another.example' }))).toMatchObject(refused);
     expect(await ask(await sign(CLAIMS))).toMatchObject(refused);
   });
 
-  test('it is not asked about what is none of them, however much of it there is', async () => {
+  test('unrecognized tokens are never verified remotely', async () => {
     opaque.set('deadbeef', { status: 200, body: { user: UID, client_id: 'x', scope: [SYNC_SCOPE], generation: null } });
     const unknownKey = await sign({ ...CLAIMS, iss: ISSUER_URL }, { by: strangers, kid: 'k2' });
     for (const token of ['deadbeef', unknownKey])
@@ -220,7 +220,7 @@ describe('a signed event', () => {
   const CHANGED = 'https://schemas.accounts.firefox.com/event/password-change';
   const DELETED = 'https://schemas.accounts.firefox.com/event/delete-user';
 
-  test('ends older credentials', async () => {
+  test('revokes older credentials', async () => {
     expect((await ask(await sign(CLAIMS))).status).toBe(200);
     expect(await tell({ [CHANGED]: { changeTime: 1_700_000_000_100 } })).toBe(200);
     expect(await ask(await sign(CLAIMS))).toMatchObject({ status: 401, word: 'invalid-generation' });
@@ -232,7 +232,7 @@ describe('a signed event', () => {
     });
   });
 
-  test('that nobody here knows is taken, and one that is not genuine is not', async () => {
+  test('is accepted if its type is unknown, but rejected if it is not authentic', async () => {
     expect(await tell({ 'https://schemas.accounts.firefox.com/event/subscription-state-change': {} })).toBe(200);
     expect(await tell({ [DELETED]: {} }, { audience: 'another' })).toBe(401);
     expect(await tell({ [DELETED]: {} }, { issuer: 'https://another.example' })).toBe(401);

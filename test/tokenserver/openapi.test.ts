@@ -1,4 +1,4 @@
-/** The API document of the token server is that of its code. */
+/** Checks that the token server's OpenAPI document matches its code. */
 
 import { readFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
@@ -6,10 +6,10 @@ import { tokenServerDocument } from '../../app/tokenserver/openapi.ts';
 import { tokenAnswer } from '../../app/tokenserver/token-answer.ts';
 import { startTokenService } from '../support/token-service.ts';
 
-test('the document that stands is the current one; npm run openapi writes it', async () =>
+test('the committed document is up to date (regenerate with npm run openapi)', async () =>
   expect(JSON.parse(await readFile('docs/openapi/tokenserver.json', 'utf8'))).toEqual(tokenServerDocument()));
 
-test('a token is answered as the document says', async () => {
+test('the token response matches the documented schema', async () => {
   const service = await startTokenService();
   const { body } = await service.ask({ authorization: `BrowserID ${service.assertion()}` });
   expect(tokenAnswer.parse(body)).toEqual(body);

@@ -1,4 +1,4 @@
-/** What clients of the token server are told, row by row: success, every error, and the headers of each. */
+/** Tests the token server's success and error responses and their headers. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -25,7 +25,7 @@ beforeEach(async () => {
 });
 afterEach(() => service.close());
 
-/** Another service for this test. */
+/** Replaces the service with one that has different options. */
 const restart = async (options: TokenServiceOptions) => {
   await service.close();
   service = await startTokenService(options);
@@ -40,8 +40,8 @@ const refusal = async (headers: Readonly<Record<string, string>>, path?: string)
   return [status, word, errors[0]?.['location'], errors[0]?.['name'], errors[0]?.['description']];
 };
 
-describe('a good proof', () => {
-  test('is answered with all that any client reads, in the types that it reads', async () => {
+describe('a request with a valid credential', () => {
+  test('returns all expected fields and headers', async () => {
     const { status, headers, body } = await service.ask(signed({ 'fxa-generation': 5, 'fxa-keysChangedAt': 4 }));
     expect(status).toBe(200);
     expect(headers).toMatchObject({
@@ -69,7 +69,7 @@ describe('a good proof', () => {
     expect(payload.expires).toBe(Math.floor(service.clock.now / 1000) + 300);
   });
 
-  test.each(['browserid', 'Browser-ID', 'BROWSERID'])('may be called %s', async (scheme) => {
+  test.each(['browserid', 'Browser-ID', 'BROWSERID'])('may use the scheme %s', async (scheme) => {
     const { authorization } = signed();
     expect((await service.ask({ authorization: authorization.replace('BrowserID', scheme) })).status).toBe(200);
   });
@@ -81,11 +81,11 @@ describe('a good proof', () => {
     ['0', 300],
     ['-5', 300],
     ['x', 300],
-  ])('may ask for %s seconds, and gets %i', async (asked, duration) =>
+  ])('with duration=%s gets %i seconds', async (asked, duration) =>
     expect((await service.ask(signed(), `/1.0/sync/1.5?duration=${asked}`)).body['duration']).toBe(duration),
   );
 
-  test('of a user whom the store knows costs one read, and no write', async () => {
+  test('for a known user costs one read and no write', async () => {
     await service.ask(signed());
     const asked: string[] = [];
     const { store } = service;
@@ -109,50 +109,49 @@ describe('a good proof', () => {
   });
 });
 
-describe('a request is refused', () => {
+describe('a request is rejected', () => {
   test.each([
     ['for an unknown application', '/1.0/aitc/1.0', [404, 'error', 'url', 'application', 'Unsupported application']],
     ['for an unknown version', '/1.0/sync/2.0', [404, 'error', 'url', '2.0', 'Unsupported application version']],
-    ['at a path that is none', '/1.0/sync', [404, 'error', 'url', '', 'Not Found']],
-  ])('%s, whatever else it has', async (_what, path, expected) =>
+    ['for an unknown path', '/1.0/sync', [404, 'error', 'url', '', 'Not Found']],
+  ])('%s, before its headers are validated', async (_what, path, expected) =>
     expect(await refusal({ 'x-client-state': '!' }, path)).toEqual(expected),
   );
 
   test.each([
     ['no authorization', {}, [401, 'error', 'body', '', 'Unauthorized']],
-    ['one word of it', { authorization: 'BrowserID' }, [401, 'error', 'body', '', 'Unauthorized']],
+    ['a scheme without credentials', { authorization: 'BrowserID' }, [401, 'error', 'body', '', 'Unauthorized']],
     ['an unknown scheme', { authorization: 'Basic abc' }, [401, 'error', 'body', '', 'Unsupported']],
-    ['a scheme that is not set up', { authorization: 'Bearer abc' }, [401, 'error', 'body', '', 'Unsupported']],
+    ['a disabled scheme', { authorization: 'Bearer abc' }, [401, 'error', 'body', '', 'Unsupported']],
     [
       'a malformed client state, before anything else',
       { 'x-client-state': 'a b' },
       [400, 'error', 'header', 'X-Client-State', 'Invalid client state value'],
     ],
     [
-      'a client state that is no hex',
+      'a non-hex client state',
       { 'x-client-state': 'xyz' },
       [400, 'error', 'header', 'X-Client-State', 'Invalid client state value'],
     ],
     ['junk', { authorization: 'BrowserID JUNK' }, [401, 'invalid-credentials', 'body', '', 'Unauthorized']],
   ])('for %s', async (_what, headers, expected) => expect(await refusal(headers)).toEqual(expected));
 
-  test('with the scheme that it should have', async () =>
+  test('with WWW-Authenticate naming the expected scheme', async () =>
     expect((await service.ask({ authorization: 'Basic abc' })).headers['www-authenticate']).toBe('BrowserID'));
 
-  test('by any other method', async () => {
+  test('for an unsupported method', async () => {
     const { statusCode, headers, body } = await service.app.inject({ method: 'POST', url: '/1.0/sync/1.5' });
     expect([statusCode, headers['allow'], JSON.parse(body).status]).toEqual([405, 'GET, HEAD', 'error']);
   });
 
-  test('unless its client state is that of its key id', async () => {
+  test('if X-Client-State does not match X-KeyID', async () => {
     const keyId = `5-${Buffer.from(OTHER_STATE, 'hex').toString('base64url')}`;
     const expected = [401, 'invalid-client-state', 'body', '', 'Unauthorized'];
     expect(await refusal({ ...signed(), 'x-keyid': keyId })).toEqual(expected);
   });
 });
 
-/** The four kinds that operators must tell apart, and the others: answer and counter of each. */
-test('each refusal is a line in the log, with what was wrong and nothing of what was sent', async () => {
+test('each rejection is logged with its reason and without client input', async () => {
   const lines: Record<string, unknown>[] = [];
   const log = pino({ level: 'info' }, { write: (line: string) => void lines.push(JSON.parse(line)) });
   await restart({ log });
@@ -169,10 +168,10 @@ test('each refusal is a line in the log, with what was wrong and nothing of what
   const common = { route: '/1.0/:application/:version', msg: 'refused a request', statusCode: 401 };
   expect(lines).toMatchObject([
     { ...common, code: 'UNAUTHORIZED', reason: 'no credentials in the Authorization header' },
-    { ...common, code: 'INVALID_CREDENTIALS', reason: 'a signature is wrong' },
+    { ...common, code: 'INVALID_CREDENTIALS', reason: 'invalid signature' },
     { ...common, code: 'INVALID_CREDENTIALS', reason: 'the session is not confirmed' },
     { ...common, statusCode: 400, code: 'MALFORMED_CLIENT_STATE' },
-    { ...common, code: 'INVALID_CREDENTIALS', reason: 'X-KeyID is no time and hash of a key' },
+    { ...common, code: 'INVALID_CREDENTIALS', reason: 'X-KeyID is not in the form TIMESTAMP-HASH' },
     { ...common, statusCode: 404, code: 'UNKNOWN_VERSION', reason: 'Unsupported application version' },
     { msg: 'refused a request', statusCode: 404, code: 'NOT_FOUND' },
     { msg: 'refused a request', statusCode: 400, code: 'MALFORMED_REQUEST' },
@@ -181,11 +180,11 @@ test('each refusal is a line in the log, with what was wrong and nothing of what
   expect(JSON.stringify(lines)).not.toContain(good.authorization.slice(10, 60));
 });
 
-describe('an assertion', () => {
+describe('a failed assertion gets the right response and metric', () => {
   const unauthorized = (word: string) => [401, word, 'body', '', 'Unauthorized'];
   const counted = () => Object.keys(service.figures.take()).filter((name) => !name.endsWith('verify_failure'));
 
-  test('whose issuer cannot be asked is not refused, but to be brought again', async () => {
+  test('for an unreachable issuer (503 with Retry-After)', async () => {
     const gone = () => Promise.reject(new IssuerUnavailable('gone'));
     await restart({ issuers: { keysOf: gone, maySpeakFor: async () => true } });
     const { status, headers, body } = await service.ask(signed());
@@ -193,24 +192,24 @@ describe('an assertion', () => {
     expect(body['errors']).toEqual([{ location: 'body', name: '', description: 'Resource is not available' }]);
     expect(counted()).toEqual(['token.assertion.connection_error']);
   });
-  test('that cannot be read', async () => {
+  test('for malformed input', async () => {
     expect(await refusal({ authorization: 'BrowserID a.b.c~d' })).toEqual(unauthorized('invalid-credentials'));
     expect(counted()).toEqual(['token.assertion.invalid_assertion']);
   });
-  test('that is old: clients correct their clocks by it', async () => {
+  test('for expiry, which clients use to correct their clocks', async () => {
     const authorization = `BrowserID ${service.assertion({ expiresAt: service.clock.now - 1 })}`;
     expect(await refusal({ authorization })).toEqual(unauthorized('invalid-timestamp'));
     expect(counted()).toEqual(['token.assertion.expired_signature_error']);
   });
-  test('with a wrong signature', async () => {
+  test('for an invalid signature', async () => {
     const authorization = `BrowserID ${service.assertion({ issuerKey: createAssertionKey() })}`;
     expect(await refusal({ authorization })).toEqual(unauthorized('invalid-credentials'));
     expect(counted()).toEqual(['token.assertion.invalid_signature_error']);
   });
   test.each([
     ['for another audience', { audience: 'https://other.example' }, 'audience_mismatch_error'],
-    ['of another issuer', { issuer: 'other.example' }, 'invalid_issuer_error'],
-    ["of an issuer for another host's user", { email: 'user@other.example' }, 'invalid_issuer_error'],
+    ['for an untrusted issuer', { issuer: 'other.example' }, 'invalid_issuer_error'],
+    ["for another host's user", { email: 'user@other.example' }, 'invalid_issuer_error'],
   ])('%s', async (_what, changes, name) => {
     const authorization = `BrowserID ${service.assertion(changes)}`;
     expect(await refusal({ authorization })).toEqual(unauthorized('invalid-credentials'));
@@ -218,16 +217,16 @@ describe('an assertion', () => {
   });
   test.each([
     ['a session that is not confirmed', { 'fxa-tokenVerified': false }, 'invalid-credentials', 'Unauthorized'],
-    ['a session that says nothing of it', { 'fxa-tokenVerified': null }, 'invalid-credentials', 'Unauthorized'],
-    ['a generation that is none', { 'fxa-generation': null }, 'invalid-generation', 'Unauthorized'],
-    ['a generation that is text', { 'fxa-generation': '5' }, 'invalid-generation', 'Unauthorized'],
-    ['a time of the keys that is none', { 'fxa-keysChangedAt': [] }, 'invalid-credentials', 'invalid keysChangedAt'],
-  ])('of %s', async (_what, claims, word, description) =>
+    ['a null fxa-tokenVerified', { 'fxa-tokenVerified': null }, 'invalid-credentials', 'Unauthorized'],
+    ['a null generation', { 'fxa-generation': null }, 'invalid-generation', 'Unauthorized'],
+    ['a string generation', { 'fxa-generation': '5' }, 'invalid-generation', 'Unauthorized'],
+    ['a non-numeric keysChangedAt', { 'fxa-keysChangedAt': [] }, 'invalid-credentials', 'invalid keysChangedAt'],
+  ])('for %s', async (_what, claims, word, description) =>
     expect(await refusal(signed(claims))).toEqual([401, word, 'body', '', description]),
   );
 });
 
-describe('a user who is known', () => {
+describe('a known user', () => {
   const told = (generation: number, keysChangedAt: number) => ({
     'fxa-generation': generation,
     'fxa-keysChangedAt': keysChangedAt,
@@ -244,16 +243,16 @@ describe('a user who is known', () => {
   test.each([
     ['an old generation', told(19, 20), STATE, [401, 'invalid-generation', 'body', '', 'Unauthorized']],
     ['old keys', told(20, 19), STATE, [401, 'invalid-keysChangedAt', 'body', '', 'Unauthorized']],
-    ['keys from after the generation', told(20, 21), STATE, [401, 'invalid-keysChangedAt', 'body', '', 'Unauthorized']],
+    ['keys newer than the generation', told(20, 21), STATE, [401, 'invalid-keysChangedAt', 'body', '', 'Unauthorized']],
     ['no client state', told(21, 21), '', badState('empty string')],
-    ['a client state of old', told(21, 21), OTHER_STATE, badState('stale value')],
+    ['a previous client state', told(21, 21), OTHER_STATE, badState('stale value')],
     ['a new client state alone', told(20, 20), 'cc', badState('new value with no generation change')],
     ['a new client state without keys', told(21, 20), 'cc', badState('new value with no keys_changed_at change')],
-  ])('is refused for %s', async (_what, claims, clientState, expected) =>
+  ])('is rejected for %s', async (_what, claims, clientState, expected) =>
     expect(await refusal(signed(claims, clientState))).toEqual(expected),
   );
 
-  test('has another number after new keys, on the same node', async () => {
+  test('gets a new uid on the same node after a key change', async () => {
     const before = await service.ask(signed(told(20, 20), STATE));
     const after = await service.ask(signed(told(30, 30), 'cc'.repeat(16)));
     expect(after.status).toBe(200);
@@ -261,22 +260,22 @@ describe('a user who is known', () => {
     expect(after.body['api_endpoint']).toBe(`${NODE}/1.5/${after.body['uid']}`);
   });
 
-  test('who is retired is refused for good, at any generation that can be told', async () => {
+  test('is rejected at any generation once retired', async () => {
     await service.store.retireUser(`user@${ISSUER}`);
     for (const claims of [{}, told(2 ** 52, 2 ** 52)])
       expect(await refusal(signed(claims))).toEqual([401, 'invalid-generation', 'body', '', 'Unauthorized']);
   });
 });
 
-describe('when a part is missing', () => {
+describe('degraded operation', () => {
   const serverError = (status: number) => [status, 'internal-error', 'internal', '', 'Server error'];
 
-  test('no node with room is told as such, and counted', async () => {
+  test('returns 503 and counts it if no node has capacity', async () => {
     await service.store.updateNode('sync-1.5', { node: NODE, closed: true });
     expect(await refusal(signed())).toEqual(serverError(503));
     expect(service.figures.take()).toMatchObject({ 'token.no_capacity': 1 });
   });
-  test('no store is a 503 with a time to wait, and so is the heartbeat', async () => {
+  test('returns 503 with Retry-After and fails the heartbeat if the store is down', async () => {
     await service.store.close();
     const { status, headers, body } = await service.ask(signed());
     expect([status, body['status'], Number(headers['retry-after']) >= 30]).toEqual([503, 'internal-error', true]);
@@ -286,7 +285,7 @@ describe('when a part is missing', () => {
     });
     expect((await service.ask({}, '/__lbheartbeat__')).status).toBe(200);
   });
-  test('a new password is let in also while nobody can put it on record', async () => {
+  test('accepts a newer generation while writes are unavailable', async () => {
     const { body } = await service.ask(signed({ 'fxa-generation': 10 }));
     const reader = service.store;
     const writer = { settleUser: () => Promise.reject(new StoreUnavailable('cut')) } as never;
@@ -297,21 +296,21 @@ describe('when a part is missing', () => {
     const changed = assign({ service: 'sync-1.5', proof: { ...proof, generation: 11n, clientState: OTHER_STATE } });
     await expect(changed).rejects.toThrow(StoreUnavailable);
   });
-  test('no thread that verifies is a 503', async () => {
+  test('returns 503 if the verifier is unavailable', async () => {
     const verifier = { verify: () => Promise.reject(new VerifierUnavailable('full')) };
     await restart({ verifier });
     expect(await refusal(signed())).toEqual(serverError(503));
   });
-  test('what nobody foresaw is a 500 without details', async () =>
+  test('returns a generic 500 for an unexpected error', async () =>
     expect(await refusal({}, '/__error__')).toEqual(serverError(500)));
-  test('new users can be kept out', async () => {
+  test('rejects new users if they are disabled', async () => {
     await restart({ newUsers: false });
     expect(await refusal(signed())).toEqual([401, 'new-users-disabled', 'body', '', 'Unauthorized']);
   });
 });
 
 describe('operators may', () => {
-  test('give it a public URL with a path, whether the proxy before it leaves the path or takes it away', async () => {
+  test('use a public URL with a path, whether or not the proxy strips it', async () => {
     await restart({ publicUrl: 'https://example.org/sync/tokens' });
     for (const path of ['/sync/tokens/1.0/sync/1.5', '/1.0/sync/1.5'])
       expect((await service.ask(signed(), path)).status).toBe(200);
@@ -320,12 +319,12 @@ describe('operators may', () => {
     expect((await service.ask(signed(), '/sync/1.0/sync/1.5')).status).toBe(404);
   });
 
-  test('ask clients to come back later', async () => {
+  test('enable backoff headers', async () => {
     await restart({ backoffPercent: 100, backoffSeconds: 77 });
     for (const { headers } of [await service.ask(signed()), await service.ask({})])
       expect(headers).toMatchObject({ 'x-backoff': '77', 'x-weave-backoff': '77' });
   });
-  test('have conditions that a client must have accepted', async () => {
+  test('require acceptance of terms', async () => {
     await restart({ conditionsUrl: 'https://example.org/conditions' });
     const { status, body } = await service.ask(signed());
     expect([status, body['urls'], body['condition_urls']]).toEqual([
@@ -333,21 +332,21 @@ describe('operators may', () => {
     ]);
     expect((await service.ask({ ...signed(), 'x-conditions-accepted': '1' })).status).toBe(200);
   });
-  test('let pages of any origin ask', async () => {
+  test('enable CORS', async () => {
     await restart({ cors: true });
     const asked = await service.app.inject({ method: 'OPTIONS', url: '/1.0/sync/1.5' });
     expect([asked.statusCode, asked.headers['access-control-allow-origin']]).toEqual([204, '*']);
     expect(asked.headers['access-control-allow-headers']).toContain('X-KeyID');
   });
-  test('see how it is', async () => {
+  test('check health and version', async () => {
     expect((await service.ask({}, '/__heartbeat__')).body).toMatchObject({ database: 'Ok', status: 'Ok' });
     expect((await service.ask({}, '/__version__')).status).toBe(200);
   });
 });
 
-test('whatever is done to a good assertion, the answer is a refusal in the right form, and the next good one passes', async () => {
+test('mutated assertions get a well-formed 401 and do not affect later requests', async () => {
   const good = service.assertion();
-  // Part by part, since the last character of each has bits that mean nothing.
+  // Compare decoded parts, because the last base64url character of each has unused bits.
   const bytesOf = (text: string) => text.split(/[.~]/).map((part) => Buffer.from(part, 'base64url').toString('hex'));
   const mutation = fc.oneof(
     fc

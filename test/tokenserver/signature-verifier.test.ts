@@ -1,4 +1,4 @@
-/** Who verifies the signatures of assertions: on threads, and never for more at once than it may. */
+/** Tests the assertion verifier's queue limit and self-test. */
 
 import { expect, test } from '@jest/globals';
 import {
@@ -8,20 +8,20 @@ import {
   VerifierUnavailable,
 } from '../../app/tokenserver/signature-verifier.ts';
 
-test('a right assertion is called right, however many ask at once', async () => {
+test('verifies many valid assertions concurrently', async () => {
   const canary = createCanary(createAssertionVerifier({ waitingMax: 50 }));
   await expect(Promise.all(Array.from({ length: 50 }, canary))).resolves.toHaveLength(50);
 });
 
-test('beyond so many who wait the answer is a refusal at once, until one of them has its own', async () => {
+test('rejects calls while the queue is full', async () => {
   const canary = createCanary(createAssertionVerifier({ waitingMax: 2 }));
   const asked = [canary(), canary()];
-  await expect(canary()).rejects.toThrow('2 assertions wait to be verified');
+  await expect(canary()).rejects.toThrow('2 assertions are already pending verification');
   await Promise.all(asked);
   await expect(canary()).resolves.toBeUndefined();
 });
 
-test('a verifier that calls a right assertion wrong is found out', async () => {
+test('the self-test detects a broken verifier', async () => {
   const wrong: AssertionVerifier = { verify: async () => false };
   await expect(createCanary(wrong)()).rejects.toThrow(VerifierUnavailable);
 });

@@ -1,4 +1,4 @@
-/** Clients that bear the id of a token instead of signing with it: they can do all that others can, each kind of token for its own. */
+/** Tests clients that send a token id as a Bearer credential instead of signing with Hawk. */
 
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
@@ -42,7 +42,7 @@ const mailedCode = () => {
   return mail !== undefined && 'code' in mail ? mail.code : '';
 };
 
-/** One living token of each kind, by its id. */
+/** Creates one valid token of each kind and returns their ids. */
 const makeIds = async (): Promise<Readonly<Record<TokenKind, string>>> => {
   const signUp = async () => {
     const email = address();
@@ -70,7 +70,7 @@ const ROUTES = allRoutes({ redirectDomain: 'firefox.com', development: false } a
   },
 );
 
-test.each(ROUTES)('$method $path takes the id of a $kind, and of nothing else', async ({ method, path, kind }) => {
+test.each(ROUTES)('$method $path accepts only the id of a $kind', async ({ method, path, kind }) => {
   const ids = await makeIds();
   const refused = { status: 401, errno: 110, message: 'Invalid authentication token in request signature' };
   for (const other of TOKEN_KINDS.filter((one) => one !== kind)) {
@@ -78,11 +78,11 @@ test.each(ROUTES)('$method $path takes the id of a $kind, and of nothing else', 
     expect(await ask(method, path, bearer(PREFIX_OF[kind], ids[other]))).toMatchObject(refused);
     expect(await ask(method, path, bearer(PREFIX_OF[other], ids[kind]))).toMatchObject(refused);
   }
-  // A body that says nothing is told what it lacks, once the token is taken.
+  // A 400 for the empty body also shows that authentication passed.
   expect([200, 400]).toContain((await ask(method, path, bearer(PREFIX_OF[kind], ids[kind].toUpperCase()))).status);
 });
 
-test('an account is led through its whole life by ids alone', async () => {
+test('the whole account lifecycle works with Bearer ids', async () => {
   const email = address();
   const { uid, sessionToken, ...made } = await client.createAccount({ email, password: PASSWORD, keys: true });
   await client.resendVerifyCode(sessionToken);
@@ -106,7 +106,7 @@ test('an account is led through its whole life by ids alone', async () => {
   await expect(client.sessionStatus(last.sessionToken)).rejects.toMatchObject({ errno: 110 });
 });
 
-test('a telephone gets a refresh token by the id of its session, and both may list devices', async () => {
+test('a session id can be exchanged for a refresh token, and both can list devices', async () => {
   const { sessionToken } = await client.createAccount({ email: address(), password: PASSWORD, preVerified: true });
   const headers = bearer('fxs', idOf('sessionToken', sessionToken));
   const scope = 'https://identity.mozilla.com/apps/oldsync';
@@ -118,7 +118,7 @@ test('a telephone gets a refresh token by the id of its session, and both may li
   expect(await ask('GET', '/v1/account/devices', named)).toMatchObject({ status: 401, errno: 110 });
 });
 
-test('what bears no id of ours is refused as what is not signed', async () => {
+test('a malformed Bearer id is rejected with errno 110', async () => {
   const { sessionToken } = await client.createAccount({ email: address(), password: PASSWORD, preVerified: true });
   const id = idOf('sessionToken', sessionToken);
   for (const text of [
@@ -136,7 +136,7 @@ test('what bears no id of ours is refused as what is not signed', async () => {
     });
 });
 
-test('with strict clocks an id without a signature is refused, since it would be good at any time', async () => {
+test('strict Hawk rejects Bearer ids, because they can be replayed', async () => {
   const strict = await startAccountsService({ hawkSkewSeconds: 60 });
   const payload = { email: address(), authPW: 'ab'.repeat(32), preVerified: true };
   const created = await strict.app.inject({ method: 'POST', url: '/v1/account/create', payload });

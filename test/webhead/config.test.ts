@@ -1,4 +1,4 @@
-/** The webhead's settings: every fault at once, and nothing unsafe in production. */
+/** Tests validation of the webhead's configuration, including the production checks. */
 
 import { expect, test } from '@jest/globals';
 import { ConfigError } from '../../app/platform/config.ts';
@@ -31,7 +31,7 @@ function faultsOf(changes: Record<string, string | undefined>): readonly string[
 }
 const variablesOf = (faults: readonly string[]) => faults.map((fault) => fault.split(':')[0]).sort();
 
-test('good settings are read, each as what it is', () => {
+test('parses valid settings into their types', () => {
   expect(readWebheadConfig({ ...PRODUCTION, WEBHEAD_VERIFIER_VERSION: '1' })).toMatchObject({
     WEBHEAD_PORT: 8000,
     WEBHEAD_LIMITS: true,
@@ -40,7 +40,7 @@ test('good settings are read, each as what it is', () => {
   });
 });
 
-test('everything that is unsafe in production is refused at once, by name', () => {
+test('lists every setting that is unsafe in production', () => {
   const unsafe = {
     WEBHEAD_PUBLIC_URL: 'http://accounts.example',
     WEBHEAD_CONTENT_URL: 'http://accounts.example/pages',
@@ -51,7 +51,7 @@ test('everything that is unsafe in production is refused at once, by name', () =
   expect(faultsOf({ ...unsafe, WEBHEAD_ENVIRONMENT: 'development' })).toEqual([]);
 });
 
-test('every fault is told, with what it got; a misspelt setting is one', () => {
+test('reports every invalid or unknown setting with its value', () => {
   const faults = faultsOf({
     WEBHEAD_PORT: '70000',
     WEBHEAD_CORS_ORIGIN: 'example.org',
@@ -69,7 +69,7 @@ test('every fault is told, with what it got; a misspelt setting is one', () => {
 
 test.each([
   ['a certificate without its key', { WEBHEAD_TLS_CERTIFICATE_FILE: '/srv/cert.pem' }, 'WEBHEAD_TLS_CERTIFICATE_FILE'],
-  ['a store of this machine without a file', { WEBHEAD_SQLITE_FILE: undefined }, 'WEBHEAD_SQLITE_FILE'],
-])('%s is refused', (_what, changes, variable) => {
+  ['a SQLite store without a file', { WEBHEAD_SQLITE_FILE: undefined }, 'WEBHEAD_SQLITE_FILE'],
+])('rejects %s', (_what, changes, variable) => {
   expect(variablesOf(faultsOf(changes))).toEqual([variable]);
 });

@@ -1,4 +1,4 @@
-/** The HTTP contract, route by route, where clients depend on its letter. */
+/** Tests the details of the HTTP API that clients depend on. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
@@ -21,7 +21,7 @@ afterEach(() => {
 });
 
 describe('login', () => {
-  test('refuses in the known order: account, case, lock, password', async () => {
+  test('returns the expected errors for account, email case, lock and password', async () => {
     const { email } = await create();
     const login = (body: object) => call('POST', '/v1/account/login', { body: { email, authPW, ...body } });
     expect((await login({ email: 'nobody@example.org' })).body).toMatchObject({
@@ -41,7 +41,7 @@ describe('login', () => {
     expect((await call('POST', '/v1/account/lock', { body: { email, authPW } })).status).toBe(200);
   });
 
-  test('gives keys for keys=true alone, and says the time in seconds', async () => {
+  test('returns a key fetch token only for keys=true, and authAt in seconds', async () => {
     const { email } = await create();
     const withKeys = await call('POST', '/v1/account/login?keys=true', { body: { email, authPW } });
     expect(withKeys.body).toEqual({
@@ -56,7 +56,7 @@ describe('login', () => {
     );
   });
 
-  test('tells newer clients how an unverified account is verified', async () => {
+  test('returns the verification method for an unverified account', async () => {
     const { email } = await create({ preVerified: false });
     expect((await call('POST', '/v1/account/login', { body: { email, authPW } })).body).toMatchObject({
       verified: false,
@@ -67,13 +67,13 @@ describe('login', () => {
 });
 
 describe('sign-up', () => {
-  test('refuses a verified address in any case, and echoes it as it was sent', async () => {
+  test('rejects a verified address in any letter case and echoes it as sent', async () => {
     const { email } = await create();
     const again = await call('POST', '/v1/account/create', { body: { email: email.toUpperCase(), authPW } });
     expect(again.body).toMatchObject({ errno: 101, email: email.toUpperCase() });
   });
 
-  test('in production knows neither preVerified nor a back-dated session nor the lock', async () => {
+  test('has no preVerified, backdating or lock route in production', async () => {
     const production = await startAccountsService({ development: false });
     const post = async (url: string, payload: object) =>
       (await production.app.inject({ method: 'POST', url, payload })).json();
@@ -87,7 +87,7 @@ describe('sign-up', () => {
     await production.close();
   });
 
-  test('back-dates a session for test suites, but not into the future', async () => {
+  test('can backdate a session for tests, but not postdate it', async () => {
     expect((await create({}, '?_createdAt=5000')).body.authAt).toBe(5);
     const future = await call('POST', `/v1/account/create?_createdAt=${accounts.fixture.clock.now + 1}`, {
       body: { email: address(), authPW },
@@ -95,7 +95,7 @@ describe('sign-up', () => {
     expect(future.body.errno).toBe(107);
   });
 
-  test('never trusts a token that verifies beforehand, and follows only to the configured domain', async () => {
+  test('rejects preVerifyToken and redirects outside the configured domain', async () => {
     expect(
       (await call('POST', '/v1/account/create', { body: { email: address(), authPW, preVerifyToken: 'a.b.c' } })).body,
     ).toMatchObject({ errno: 105 });
@@ -115,7 +115,7 @@ describe('sign-up', () => {
     ).toBe(200);
   });
 
-  test('is told that its mail does not leave, and what is asked for waits', async () => {
+  test('reports a failed verification email and still queues further requests', async () => {
     accounts.fixture.transport.gone = true;
     const { token, email } = await create({ preVerified: false });
     const { now: mailFailedAt } = accounts.fixture.clock;
@@ -131,7 +131,7 @@ describe('sign-up', () => {
     expect(accounts.fixture.mails.at(-1)).toMatchObject({ kind: 'verify-email', to: email });
   });
 
-  test('hears the same of the mails for a forgotten password and a locked account; of no account it is said as before', async () => {
+  test('reports failed reset and unlock emails, and errno 102 for an unknown account', async () => {
     accounts.fixture.transport.gone = true;
     const { email } = await create();
     const { now: mailFailedAt } = accounts.fixture.clock;
@@ -159,7 +159,7 @@ describe('sign-up', () => {
     expect(await status()).not.toHaveProperty('mailFailedAt');
   });
 
-  test('stands although no mail is taken any more; a code that is asked for is told to come later', async () => {
+  test('succeeds with a full email queue, while code requests get 503', async () => {
     accounts.fixture.transport.full = true;
     const { token, email } = await create({ preVerified: false });
     const resend = await call('POST', '/v1/recovery_email/resend_code', { body: {}, signed: bySession(token) });
@@ -172,7 +172,7 @@ describe('sign-up', () => {
     expect((await call('POST', '/v1/password/forgot/send_code', { body: { email } })).status).toBe(503);
   });
 
-  test('brings its device along', async () => {
+  test('registers the device in the request', async () => {
     const { body, token } = await create({
       device: { name: 'Laptop', type: 'desktop', pushCallback: '', pushPublicKey: '' },
     });
@@ -183,8 +183,8 @@ describe('sign-up', () => {
   });
 });
 
-describe('the address', () => {
-  test('is verified by its code, whoever is told once; devices are woken', async () => {
+describe('email verification', () => {
+  test('accepts the code, sends one confirmation and wakes devices', async () => {
     const { uid, token, email } = await create({
       preVerified: false,
       device: { name: 'a', type: 'b', pushCallback: 'https://push.example/x' },
@@ -212,7 +212,7 @@ describe('the address', () => {
     ]);
   });
 
-  test("of mails' links leads on to the pages", async () => {
+  test('links redirect to the pages', async () => {
     for (const path of [
       'verify_email?uid=a&code=b',
       'complete_reset_password?token=a',
@@ -227,7 +227,7 @@ describe('the address', () => {
 describe('devices', () => {
   const put = (token: string, body: object) => call('POST', '/v1/account/device', { body, signed: bySession(token) });
 
-  test('are refused by the names that clients know', async () => {
+  test('are validated with the expected errno and field name', async () => {
     const { token } = await create();
     expect((await put(token, { name: 'x' })).body).toMatchObject({ errno: 108, param: 'id' });
     expect((await put(token, { id: 'ab'.repeat(16) })).body).toMatchObject({ errno: 108, param: 'value' });
@@ -243,7 +243,7 @@ describe('devices', () => {
     expect((await put(token, { id, name: 'z' })).body).toEqual({ id, name: 'z' });
   });
 
-  test('are listed with their nulls, and with what newer ones said', async () => {
+  test('are listed with the fields that newer clients need', async () => {
     const { token } = await create();
     await put(token, {
       name: 'x',
@@ -267,7 +267,7 @@ describe('devices', () => {
     });
   });
 
-  test('are sent only messages that they understand', async () => {
+  test('can be sent only known push messages', async () => {
     const { token } = await create();
     const notify = (body: object) => call('POST', '/v1/account/devices/notify', { body, signed: bySession(token) });
     const payload = { version: 1, command: 'sync:collection_changed', data: { collections: ['tabs'] } };
@@ -288,7 +288,7 @@ describe('a certificate', () => {
     return call('POST', '/v1/certificate/sign', { body: payload, signed: { ...bySession(token), payload, changes } });
   };
 
-  test('says who, until when, and since when', async () => {
+  test('has the expected identity and time claims', async () => {
     const { token, uid, email } = await create();
     const { clock } = accounts.fixture;
     const { cert } = (await sign(token, { publicKey: key, duration: 3_600_000 })).body;
@@ -296,7 +296,7 @@ describe('a certificate', () => {
     const read = (part: string) => JSON.parse(Buffer.from(part, 'base64url').toString());
     expect(read(header)).toEqual({ alg: 'RS256', kid: expect.any(String) });
     const claims = read(payload);
-    // The keysigner's clock is the real one: it also dates the calls that it takes.
+    // The keysigner uses the real clock, because it also checks the timestamps of incoming calls.
     expect(Math.abs(claims.iat + 10_000 - Date.now())).toBeLessThan(60_000);
     expect(claims).toEqual({
       iss: 'accounts.example:9000',
@@ -313,7 +313,7 @@ describe('a certificate', () => {
     });
   });
 
-  test('needs the hash of its payload under the MAC', async () => {
+  test('requires a signed payload hash', async () => {
     const { token } = await create();
     const body = JSON.stringify({ publicKey: key, duration: 1000 });
     const without = await call('POST', '/v1/certificate/sign', { body, signed: bySession(token) });
@@ -344,14 +344,14 @@ describe('a certificate', () => {
     expect((await sign(token, body)).body).toMatchObject({ errno, ...extras });
   });
 
-  test('takes a duration as text, and refuses an unverified account', async () => {
+  test('accepts a string duration and requires a verified account', async () => {
     const { token } = await create();
     expect((await sign(token, { publicKey: key, duration: '1000' })).status).toBe(200);
     const unverified = await create({ preVerified: false });
     expect((await sign(unverified.token, { publicKey: key, duration: 1000 })).body).toMatchObject({ errno: 104 });
   });
 
-  test("comes with the keys to check it by, one unless they are being rotated, and old verifiers' pages", async () => {
+  test('has a support document with one key, and pages for legacy verifiers', async () => {
     const document = await call('GET', '/.well-known/browserid?domain=x');
     expect(document.headers['cache-control']).toBe('max-age=10, must-revalidate, public');
     expect(document.body).toEqual({
@@ -379,7 +379,7 @@ describe('a certificate', () => {
   });
 });
 
-test('a profile is for its owner', async () => {
+test('the profile requires authentication', async () => {
   const { token, email } = await create();
   expect((await call('GET', '/v1/account/profile', { signed: bySession(token) })).body).toEqual({ email });
   expect((await call('GET', '/v1/account/profile')).status).toBe(401);

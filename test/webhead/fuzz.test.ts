@@ -1,4 +1,4 @@
-/** Whatever is sent, the answer is one of the contract's: thousands of generated and mutated requests to every route. FUZZ_CASES raises their number. */
+/** Fuzzes every route and checks that each response follows the API contract. Set FUZZ_CASES to run more cases. */
 
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
@@ -34,7 +34,7 @@ afterAll(async () => {
 
 const authPW = 'ab'.repeat(32);
 
-/** A live token of each kind, so that requests get past the door. */
+/** Creates tokens so that requests pass authentication. */
 async function makeTokens(): Promise<Readonly<Record<TokenKind, string>>> {
   const email = `${randomBytes(6).toString('hex')}@example.org`;
   const post = async (path: string, body: object) =>
@@ -51,7 +51,7 @@ async function makeTokens(): Promise<Readonly<Record<TokenKind, string>>> {
   };
 }
 
-/** Of the session: what a browser shows to ask for the account's profile. */
+/** Gets a profile access token for the session. */
 async function grantAccess(): Promise<string> {
   const [url, body] = ['/v1/oauth/token', { grant_type: 'fxa-credentials', client_id: DESKTOP, scope: 'profile' }];
   const authorization = sign({ kind: 'sessionToken', method: 'POST', url, body: JSON.stringify(body) });
@@ -78,7 +78,7 @@ const sign = ({
   return writeHawkHeader({ id: tokenId.toString('hex'), ts, nonce: 'fuzz', hash, mac });
 };
 
-/** Values that the routes take, those just beside them, and anything else. */
+/** Valid values, near misses and arbitrary JSON. */
 const someValue = fc.oneof(
   {
     weight: 3,
@@ -257,7 +257,7 @@ const someRequest = fc.record({
 
 type SomeRequest = typeof someRequest extends fc.Arbitrary<infer Value> ? Value : never;
 
-/** The request as it is sent: to one of the routes, signed with a token of its kind where it is to be signed. */
+/** Builds the request for a route, signed with the right kind of token if needed. */
 function requestOf(some: SomeRequest, route: Route) {
   const method = some.properMethod ? route.method : some.method;
   const url = route.path + some.query;
@@ -302,7 +302,7 @@ function checkAnswer(method: string, { statusCode, headers, json }: LightMyReque
 }
 
 test(
-  'every answer is one of the contract, and never an unknown error',
+  'every response follows the contract and none is a 5xx',
   async () => {
     const routes = allRoutes(accounts.service);
     const seen = new Set<number>();
@@ -317,14 +317,14 @@ test(
       }),
       { numRuns: CASES },
     );
-    // A generator that never gets past the door would prove nothing.
+    // Guard against a generator that never passes authentication or validation.
     expect([...seen]).toEqual(expect.arrayContaining([200, 400, 401, 404, 413, 415]));
   },
   TIME_MS,
 );
 
 test(
-  'bytes that are no request are answered and the connection is closed, within a second',
+  'malformed HTTP gets a JSON error and a closed connection',
   async () => {
     await accounts.app.listen({ host: '127.0.0.1', port: 0 });
     const port = listeningPort(accounts.app);

@@ -1,4 +1,4 @@
-/** The abuse limits as one webhead sees them: what it remembers, and what it does when nobody answers. */
+/** Tests the webhead's block cache and its fail-open behavior. */
 
 import { expect, test } from '@jest/globals';
 import type { CommandInput, CommandOutcome } from '../../app/storage/commands/table.ts';
@@ -8,7 +8,7 @@ import { SILENT } from '../support/store-fixture.ts';
 
 const REQUEST = { action: 'accountStatusCheck', clientAddress: '192.0.2.1', email: 'one@example.org' } as const;
 
-/** A limiter whose dbwriter answers what it is told to. */
+/** Creates a limiter with a stubbed dbwriter. */
 function makeLimiter(answer: () => CommandOutcome<'checkLimit'>, { enabled = true } = {}) {
   const asked: CommandInput<'checkLimit'>[] = [];
   const clock = { now: 1_700_000_000_000 };
@@ -27,7 +27,7 @@ function makeLimiter(answer: () => CommandOutcome<'checkLimit'>, { enabled = tru
   return { limiter, asked, clock, errors };
 }
 
-test('a block of an address is remembered until its end, whatever e-mail is named', async () => {
+test('caches an IP block until it expires, for any email address', async () => {
   const { limiter, asked, clock } = makeLimiter(() => ({
     outcome: 'blocked',
     retryAfterSeconds: 900,
@@ -46,7 +46,7 @@ test('a block of an address is remembered until its end, whatever e-mail is name
   expect(asked).toHaveLength(3);
 });
 
-test('a block of an e-mail is remembered for any address and any case, and for its own action only', async () => {
+test('caches an email block per action, for any IP and letter case', async () => {
   const { limiter, asked } = makeLimiter(() => ({ outcome: 'blocked', retryAfterSeconds: 900, scope: 'email' }));
   const request = { ...REQUEST, action: 'accountCreate' } as const;
   await expect(limiter.check(request)).rejects.toMatchObject({ errno: 114 });
@@ -57,7 +57,7 @@ test('a block of an e-mail is remembered for any address and any case, and for i
   expect(asked).toHaveLength(2);
 });
 
-test('a block that a new password lifts is asked for anew each time', async () => {
+test('does not cache a block that a password reset can lift', async () => {
   const answers: CommandOutcome<'checkLimit'>[] = [
     { outcome: 'blocked', retryAfterSeconds: 900, scope: 'address-and-email' },
     { outcome: 'allowed' },
@@ -67,7 +67,7 @@ test('a block that a new password lifts is asked for anew each time', async () =
   await expect(limiter.check(REQUEST)).resolves.toBeUndefined();
 });
 
-test('when nobody answers, requests are let through, on the record, once in a while', async () => {
+test('allows requests while the dbwriter is down, with throttled logging', async () => {
   const { limiter, clock, errors } = makeLimiter(() => {
     throw new StoreUnavailable('gone');
   });
@@ -79,14 +79,14 @@ test('when nobody answers, requests are let through, on the record, once in a wh
   expect(errors).toHaveLength(2);
 });
 
-test('a mistake of ours is not mistaken for a dbwriter that is gone', async () => {
+test('propagates unexpected errors', async () => {
   const { limiter } = makeLimiter(() => {
     throw new RangeError('a mistake');
   });
   await expect(limiter.check(REQUEST)).rejects.toThrow('a mistake');
 });
 
-test('switched off, nobody is asked', async () => {
+test('makes no calls when disabled', async () => {
   const { limiter, asked } = makeLimiter(() => ({ outcome: 'blocked', retryAfterSeconds: 1, scope: 'address' }), {
     enabled: false,
   });

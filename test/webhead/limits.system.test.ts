@@ -1,4 +1,7 @@
-/** The abuse limits over all processes of the webhead, as production runs them. Slow: starts the box, stretches some passwords. */
+/**
+ * Tests that rate limits apply across webhead processes in production mode. Slow because it starts a box and hashes
+ * passwords.
+ */
 
 import { request } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -29,7 +32,7 @@ beforeAll(async () => {
       ],
     ],
   });
-  // The box is ready with its first process; the others follow.
+  // The box reports ready after its first worker, so wait for the rest.
   while (listening().length < PROCESSES) await new Promise((resolve) => setTimeout(resolve, 20));
   port = Number(listening()[0]?.[1]);
 }, TIME_MS);
@@ -46,7 +49,7 @@ interface Answer {
   readonly body: { readonly errno?: number; readonly retryAfter?: number };
 }
 
-/** Asks on a connection of its own, so that the processes take turns. */
+/** Uses a new connection per request, so that requests are spread over the workers. */
 function ask(clientAddress: string, path: string, body: object): Promise<Answer> {
   const headers = { 'content-type': 'application/json', 'x-forwarded-for': `10.9.8.7, ${clientAddress}` };
   return new Promise((resolve, reject) => {
@@ -68,7 +71,7 @@ const pidsThatAnswered = (route: string): Set<string> =>
   new Set([...box.logs().matchAll(new RegExp(`"pid":(\\d+),"route":"${route}"`, 'g'))].map(([, pid = '']) => pid));
 
 test(
-  'five questions for accounts are answered, whichever process gets them; at once or later, no sixth is',
+  'allows only five account status checks across all processes',
   async () => {
     const answers = await Promise.all(
       Array.from({ length: 15 }, (_, index) =>
@@ -90,7 +93,7 @@ test(
 );
 
 test(
-  'three emails of each kind are sent to an address, whichever process is asked; a fourth is not',
+  'allows only three emails of each kind per recipient across all processes',
   async () => {
     const email = 'Mail.Limit@example.org';
     const statuses: number[] = [];
@@ -98,7 +101,7 @@ test(
       const spelt = index % 2 === 0 ? email : email.toLowerCase();
       statuses.push((await ask(`192.0.2.${10 + index}`, '/v1/password/forgot/send_code', { email: spelt })).status);
     };
-    // Nobody has this address yet: questions that bring no mail do not count.
+    // The account does not exist yet, and requests that send no email are not counted.
     for (let index = 0; index < 4; index += 1) await forget(index);
     const signUp = { email, authPW: '00'.repeat(32) };
     statuses.push((await ask('192.0.2.20', '/v1/account/create', signUp)).status);
@@ -111,7 +114,7 @@ test(
 );
 
 test(
-  'wrong passwords block one address on one e-mail, over all processes',
+  'wrong passwords block one IP and email pair across all processes',
   async () => {
     const email = 'login.limit@example.org';
     const right = { email, authPW: 'ab'.repeat(32) };

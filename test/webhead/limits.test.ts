@@ -1,4 +1,4 @@
-/** The abuse limits as clients meet them: when they are refused, for how long, and who else is not. */
+/** Tests rate limits through the HTTP API: who is blocked, and for how long. */
 
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
@@ -9,7 +9,7 @@ const authPW = 'ab'.repeat(32);
 const address = () => `Some.${randomBytes(6).toString('hex')}@Example.org`;
 
 describe('limits', () => {
-  test('answer 429 with the time to wait, and count the address that the balancer saw', async () => {
+  test('return 429 with Retry-After, keyed by the IP that the load balancer saw', async () => {
     const limited = await startAccountsService({ limits: true, clientAddressDepth: 1 });
     const ask = (forwarded: string) =>
       limited.app.inject({
@@ -32,7 +32,7 @@ describe('limits', () => {
     await limited.close();
   });
 
-  test('let one address guess three times, also when it sends all its guesses at once', async () => {
+  test('allow three password guesses per IP, even if they are concurrent', async () => {
     const limited = await startAccountsService({ limits: true, clientAddressDepth: 1, remote: true });
     const email = address();
     const post = async (url: string, payload: object, clientAddress = '192.0.2.9') =>
@@ -46,12 +46,12 @@ describe('limits', () => {
     expect(guesses.filter(({ errno }) => errno === 103)).toHaveLength(3);
     const refused = guesses.filter(({ errno }) => errno !== 103);
     for (const answer of refused) expect(answer).toMatchObject({ code: 429, errno: 114, retryAfter: 900 });
-    // Nobody else is locked out by that.
+    // Other IP addresses are not affected.
     expect(await post('/v1/account/login', { email, authPW }, '192.0.2.10')).toMatchObject({ verified: true });
     await limited.close();
   });
 
-  test('block the fourth try after three wrong passwords, and a reset by mail lifts that', async () => {
+  test('block the attempt after three wrong passwords until the password is reset', async () => {
     const limited = await startAccountsService({ limits: true });
     const email = address();
     const post = async (url: string, payload: object, headers = {}) =>

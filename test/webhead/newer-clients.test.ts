@@ -1,4 +1,4 @@
-/** What clients of today ask for that those before them did not, each as it is sent. */
+/** Tests requests that only current clients send. */
 
 import { createHash, randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
@@ -55,7 +55,7 @@ const redeem = async ({ code }: { readonly code: string }, changes: object = {})
   post('/v1/oauth/token', { client_id: ANDROID, code, code_verifier: verifier, ...changes });
 
 describe('Firefox for Android', () => {
-  test('signs in where it asks for more than there is here', async () => {
+  test('signs in when it requests unsupported scopes', async () => {
     const scope = `profile ${SYNC} ${VPN}`;
     const known = await post('/v1/account/scoped-key-data', { client_id: ANDROID, scope }, session);
     expect(Object.keys(known)).toEqual(['status', SYNC]);
@@ -63,12 +63,12 @@ describe('Firefox for Android', () => {
     expect(granted).toMatchObject({ status: 200, scope: `profile ${SYNC}`, refresh_token: expect.any(String) });
   });
 
-  test.each(['', undefined])('signs in where it leaves the scopes to the service: %j', async (scope) => {
+  test.each(['', undefined])('gets the default scopes for scope %j', async (scope) => {
     expect(await post('/v1/account/scoped-key-data', { client_id: ANDROID, scope }, session)).toHaveProperty([SYNC]);
     expect(await codeOf({ scope })).toMatchObject({ status: 200, scope: `profile ${SYNC}` });
   });
 
-  test('is told to sign in again, by the one status that it takes for this, once its refresh token has ended', async () => {
+  test('gets 401 for a revoked refresh token, which prompts a new sign-in', async () => {
     const { refresh_token: refreshToken } = await redeem(await codeOf(), { grant_type: 'authorization_code' });
     const grant = { grant_type: 'refresh_token', client_id: ANDROID, refresh_token: refreshToken };
     expect(await post('/v1/oauth/token', { ...grant, scope: '' })).toMatchObject({ status: 200 });
@@ -77,7 +77,7 @@ describe('Firefox for Android', () => {
   });
 });
 
-test('Thunderbird signs in, is told of the key of its own Sync, and is a device of the account', async () => {
+test('Thunderbird signs in, gets key data for its Sync scope and registers a device', async () => {
   const thunderbird = '8269bacd7bbc7f80';
   const sync = 'https://identity.thunderbird.net/apps/sync';
   const asked = { client_id: thunderbird, scope: `profile ${sync}` };
@@ -94,7 +94,7 @@ describe('a device', () => {
   const DAY_MS = 86_400_000;
   const COMMAND = 'https://identity.mozilla.com/cmd/close-uri/v1';
 
-  test('whose name is cleared gets one of what is known, and is told whole to a telephone', async () => {
+  test('gets a default name when its name is cleared, and is returned in full to mobile clients', async () => {
     const { refresh_token: refreshToken } = await redeem(await codeOf());
     const telephone = { authorization: `Bearer ${refreshToken}` };
     const said = { name: 'Mine', type: 'mobile', availableCommands: { [COMMAND]: 'key' } };
@@ -115,7 +115,7 @@ describe('a device', () => {
     expect(registered).toMatchObject({ status: 200, name: 'Firefox, Linux', type: 'desktop' });
   });
 
-  test('that was not used since the time that a client names is left out of its list', async () => {
+  test('is omitted from the list if idle since the given time', async () => {
     await post('/v1/account/device', { name: 'Old', type: 'desktop' }, session);
     accounts.fixture.clock.now += 20 * DAY_MS;
     const device = { name: 'New', type: 'mobile' };
@@ -132,7 +132,7 @@ describe('a device', () => {
     });
   });
 
-  test('is sent a list of a thousand tabs, also by who is no device', async () => {
+  test('can receive a thousand tabs, even from a client without a device', async () => {
     const device = { name: 'Telephone', type: 'mobile', availableCommands: { [COMMAND]: 'key' } };
     const login = await post('/v1/account/login', { email, authPW: AUTH_PW, device });
     const send = (characters: number) => {
@@ -152,7 +152,7 @@ describe('a device', () => {
   });
 });
 
-describe('the other devices are told', () => {
+describe('other devices are notified', () => {
   let laptop: string;
   let telephone: { readonly id: string; readonly session: Record<string, string> };
   beforeEach(async () => {
@@ -164,7 +164,7 @@ describe('the other devices are told', () => {
     expect(await news()).toEqual([['Laptop'], 'device_connected', { deviceName: 'Telephone' }]);
   });
 
-  /** Who is told what next; nobody waits for it but this test. */
+  /** Waits for the next background push and returns its recipients, command and data. */
   const news = async () => {
     const find = () => accounts.pushed.find(({ devices }) => devices.length > 0);
     for (let looks = 0; find() === undefined && looks < 1000; looks += 1)
@@ -175,7 +175,7 @@ describe('the other devices are told', () => {
     return [devices.map(({ name }) => name).sort(), command?.replace('fxaccounts:', ''), data];
   };
 
-  test('of a device that is removed, or signs out by itself; it hears so itself where it was another', async () => {
+  test('of their own removal or sign-out by another device', async () => {
     const gone = { id: telephone.id };
     await post('/v1/account/device/destroy', gone, session);
     expect(await news()).toEqual([['Telephone'], 'device_disconnected', gone]);
@@ -187,7 +187,7 @@ describe('the other devices are told', () => {
     expect(await news()).toEqual([['Tablet'], 'device_disconnected', { id: expect.any(String) }]);
   });
 
-  test('of nothing, while nobody has proven the address', async () => {
+  test('only if the account is verified', async () => {
     const { sessionToken } = await post('/v1/account/create', { email: `new-${email}`, authPW: AUTH_PW });
     await post('/v1/account/device', { name: 'Laptop', type: 'desktop' }, bearing(sessionToken));
     const device = { name: 'Telephone', type: 'mobile' };
@@ -200,7 +200,7 @@ describe('the other devices are told', () => {
     expect(await news()).toEqual([['Telephone'], 'device_disconnected', { id: laptop }]);
   });
 
-  test('of a new password, but for the one on which it was changed', async () => {
+  test('of a password change, except the device that made it', async () => {
     const { bearer, body } = await readyFor('/v1/password/change/finish');
     const [, sessionToken] = session['authorization']?.split('_') ?? [];
     await post('/v1/password/change/finish', { ...body, sessionToken }, bearer);
@@ -213,14 +213,14 @@ describe('the other devices are told', () => {
     expect(await news()).toEqual([['Laptop', 'Telephone'], 'password_reset', undefined]);
   });
 
-  test('of the end of the account', async () => {
+  test('of account deletion', async () => {
     const { uid } = (await accounts.app.inject({ url: '/v1/session/status', headers: session })).json();
     await post('/v1/account/destroy', { email, authPW: AUTH_PW }, telephone.session);
     expect(await news()).toEqual([['Laptop'], 'account_destroyed', { uid }]);
   });
 });
 
-test('a program that syncs under the id of Lockwise gets access to Sync with its session', async () => {
+test('the Lockwise client id can exchange a session for Sync access', async () => {
   const grant = { grant_type: 'fxa-credentials', client_id: 'e7ce535d93522896', scope: SYNC, access_type: 'offline' };
   expect(await post('/v1/oauth/token', grant, session)).toMatchObject({ status: 200, scope: SYNC });
   expect(await post('/v1/oauth/token', { ...grant, client_id: 'ab'.repeat(8) }, session)).toMatchObject({ errno: 162 });
@@ -228,9 +228,9 @@ test('a program that syncs under the id of Lockwise gets access to Sync with its
 
 test.each([
   ['/v1/account/create', 'sign-up'],
-  ['/v1/password/change/finish', 'change of the password'],
+  ['/v1/password/change/finish', 'password change'],
   ['/v1/account/reset', 'reset'],
-])('%s refuses the second key stretching by name, and the %s goes on with the first', async (path) => {
+])('%s rejects key stretching v2 fields by name, and the %s succeeds with v1', async (path) => {
   const { bearer, body } = await readyFor(path);
   for (const member of ['authPWVersion2', 'wrapKbVersion2', 'clientSalt']) {
     const refused = await post(path, { ...body, [member]: 'ab'.repeat(32) }, bearer);
@@ -239,14 +239,14 @@ test.each([
   expect(await post(path, body, bearer)).toMatchObject({ status: 200 });
 });
 
-test('a reset that is to keep the keys by a recovery key is refused, and changes nothing', async () => {
+test('a reset with a recovery key is rejected and changes nothing', async () => {
   const { bearer, body } = await readyFor('/v1/account/reset');
   const withKey = { ...body, wrapKb: 'ab'.repeat(32), recoveryKeyId: 'ab'.repeat(16) };
   expect(await post('/v1/account/reset', withKey, bearer)).toMatchObject({ status: 400, errno: 107 });
   expect(await post('/v1/account/login', { email, authPW: AUTH_PW })).toMatchObject({ status: 200 });
 });
 
-/** What a request needs that sets a password. */
+/** Returns the headers and body for a request that sets a password. */
 const readyFor = async (path: string): Promise<{ bearer: Record<string, string>; body: object }> => {
   const authPW = 'cd'.repeat(32);
   if (path === '/v1/account/create') return { bearer: {}, body: { email: `new-${email}`, authPW } };
@@ -262,12 +262,12 @@ const readyFor = async (path: string): Promise<{ bearer: Record<string, string>;
   return { bearer: bearing(accountResetToken, 'accountResetToken'), body: { authPW } };
 };
 
-test('a code is redeemed also by who does not say that it is one', async () => {
+test('a code can be redeemed without grant_type', async () => {
   expect(await redeem(await codeOf())).toMatchObject({ status: 200, refresh_token: expect.any(String) });
   expect(await post('/v1/token', { client_id: ANDROID })).toMatchObject({ errno: 108, param: 'code' });
 });
 
-test('a login answers with the device that it brought, as a sign-up does', async () => {
+test('login and sign-up both return the submitted device', async () => {
   const device = { name: 'Telephone', type: 'mobile' };
   const told = { ...device, id: expect.stringMatching(/^[0-9a-f]{32}$/), createdAt: accounts.fixture.clock.now };
   const known = { email, authPW: AUTH_PW };
@@ -275,12 +275,12 @@ test('a login answers with the device that it brought, as a sign-up does', async
   expect(await post('/v1/account/login', known)).not.toHaveProperty('device');
   const signUp = { email: `new-${email}`, authPW: AUTH_PW, device };
   expect(await post('/v1/account/create', signUp)).toMatchObject({ status: 200, device: told });
-  // One that is unknown is not stored, and the session stands without it.
+  // An unknown device id is not stored, but the login succeeds.
   const unknown = { ...device, id: 'ab'.repeat(16) };
   expect(await post('/v1/account/login', { ...known, device: unknown })).not.toHaveProperty('device');
 });
 
-test('the service that a query names is in the link of every mail', async () => {
+test('the service query parameter reaches every email link', async () => {
   const fresh = `new-${email}`;
   const { sessionToken } = await post('/v1/account/create?service=sync', { email: fresh, authPW: AUTH_PW });
   const services = () => accounts.fixture.mails.slice(-1).map(({ context }) => context.service);
@@ -313,17 +313,17 @@ describe('the profile of an account', () => {
     ['profile:email', true],
     ['profile:locale', false],
     [SYNC, false],
-  ])('tells an access token for %s its address: %j', async (scope, isTold) => {
+  ])('includes the email address for scope %s: %j', async (scope, isTold) => {
     expect(await profile(await tokenFor(scope))).toEqual({ status: 200, ...(isTold ? { email } : {}) });
   });
 
-  test('is told to a session, and not to a token that is none', async () => {
+  test('is returned for a session but not for an invalid token', async () => {
     expect(await profile(session)).toEqual({ status: 200, email });
     expect(await profile({ authorization: 'Bearer a.b.c' })).toMatchObject({ status: 401, errno: 110 });
   });
 });
 
-test('telephones are told an address for Sync also where there is no token server', async () => {
+test('discovery returns a placeholder Sync URL if there is no token server', async () => {
   const { publicUrl } = accounts.service;
   const app = Fastify();
   registerDiscovery(app, { publicUrl, tokensUrl: undefined });

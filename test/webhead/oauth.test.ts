@@ -1,4 +1,4 @@
-/** OAuth for clients without a secret: what a code, a refresh token and a session are traded for, and every way in which they are not. */
+/** Tests the OAuth grants for public clients, their error cases, and device commands. */
 
 import { createHash, randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globals';
@@ -85,7 +85,7 @@ const bearer = (token: unknown) => ({ authorization: `Bearer ${token}` });
 const profile = (token: unknown, headers = {}) =>
   fetch(`${url}/profile/v1/profile`, { headers: { ...bearer(token), ...headers } });
 
-test('a code is traded for tokens that anybody can check with the published keys, and for the keys that came with it', async () => {
+test('a code yields its scoped keys and tokens that verify with the JWKS', async () => {
   const granted = await post('/v1/oauth/token', redemption(await codeOf()));
   expect(granted).toMatchObject({
     status: 200,
@@ -105,7 +105,7 @@ test('a code is traded for tokens that anybody can check with the published keys
   expect(payload['fxa-keysChangedAt']).toBeGreaterThan(0);
 });
 
-test('every single change to what redeems a code is refused, and leaves the code as it is', async () => {
+test('any invalid redemption parameter is rejected without consuming the code', async () => {
   const code = await codeOf();
   const changes: readonly [object, number, number][] = [
     [{ client_id: ANDROID }, 400, 173],
@@ -119,7 +119,7 @@ test('every single change to what redeems a code is refused, and leaves the code
   ];
   for (const [change, status, errno] of changes)
     expect(await post('/v1/oauth/token', { ...redemption(code), ...change })).toMatchObject({ status, errno });
-  // Nor does a request that is signed wrongly spend it.
+  // An invalid signature does not consume it either.
   const unsigned = await post('/v1/oauth/token', redemption(code), {
     authorization: 'Hawk id="00", ts="1", nonce="a", mac="b"',
   });
@@ -127,7 +127,7 @@ test('every single change to what redeems a code is refused, and leaves the code
   expect(await post('/v1/oauth/token', redemption(code))).toMatchObject({ status: 200 });
 });
 
-test('every single change to what asks for a code is refused', async () => {
+test('any invalid authorization parameter is rejected', async () => {
   const changes: readonly [object, number][] = [
     [{ client_id: '0'.repeat(16) }, 162],
     [{ scope: 'https://identity.mozilla.com/apps/vpn' }, 163],
@@ -141,14 +141,14 @@ test('every single change to what asks for a code is refused', async () => {
   for (const [change, errno] of changes) await expect(codeOf(change)).rejects.toMatchObject({ errno });
 });
 
-test('of ten who redeem a code at once exactly one gets tokens', async () => {
+test('exactly one of ten concurrent redemptions succeeds', async () => {
   const code = await codeOf();
   const answers = await Promise.all(Array.from({ length: 10 }, () => post('/v1/oauth/token', redemption(code))));
   expect(answers.filter(({ status }) => status === 200)).toHaveLength(1);
   expect(answers.filter(({ errno }) => errno === 172)).toHaveLength(9);
 });
 
-test('a code is good for ten minutes, and no longer than its session', async () => {
+test('a code expires after ten minutes or with its session', async () => {
   const [late, orphaned] = [await codeOf(), await codeOf()];
   const { sessionToken: other } = await client.login({ email, password: PASSWORD });
   await client.destroySession(sessionToken);
@@ -161,12 +161,12 @@ test('a code is good for ten minutes, and no longer than its session', async () 
   expect(await post('/v1/oauth/token', redemption(late))).toMatchObject({ errno: 172 });
 });
 
-test('an account without a proven address gets no code', async () => {
+test('an unverified account gets no code', async () => {
   const fresh = await client.createAccount({ email: `new-${email}`, password: PASSWORD });
   await expect(client.authorize(fresh.sessionToken, ASKED)).rejects.toMatchObject({ errno: 104 });
 });
 
-test('a refresh token gives access tokens, for no more than it was made for, until it is destroyed', async () => {
+test('a refresh token issues access tokens within its scope until it is revoked', async () => {
   const asked = { client_id: ANDROID, scope: `${SYNC} profile ${SESSION}` };
   const granted = await post('/v1/token', { ...redemption(await codeOf(asked)), client_id: ANDROID });
   const { refresh_token: refreshToken, session_token: session } = granted;
@@ -182,7 +182,7 @@ test('a refresh token gives access tokens, for no more than it was made for, unt
   });
   expect(await refresh({ scope: 'profile:write' })).toMatchObject({ errno: 163 });
   expect(await refresh({ client_id: DESKTOP })).toMatchObject({ status: 401, errno: 110 });
-  // It registers a device, which is the account's like any other, and it signs nothing else.
+  // A refresh token can register a device, but cannot call session routes.
   const device = await post('/v1/account/device', { name: 'Telephone', type: 'mobile' }, bearer(refreshToken));
   expect(device).toMatchObject({ status: 200, name: 'Telephone' });
   expect((await client.devices(sessionToken)).map(({ name }) => name)).toEqual(['Telephone']);
@@ -197,7 +197,7 @@ test('a refresh token gives access tokens, for no more than it was made for, unt
   expect(await post('/v1/oauth/destroy', { client_id: DESKTOP })).toEqual({ status: 200 });
 });
 
-test('a client that an operator takes away gets nothing more, whatever it was given before', async () => {
+test('withdrawing a client or scope also applies to existing grants', async () => {
   const { refresh_token: refreshToken } = await post('/v1/token', {
     ...redemption(await codeOf({ client_id: ANDROID })),
     client_id: ANDROID,
@@ -224,7 +224,7 @@ test('a client that an operator takes away gets nothing more, whatever it was gi
   expect((await devices()).status).toBe(200);
 });
 
-test('an access token is refused here from the moment at which its session has ended, or a password was set', async () => {
+test('an access token is rejected once its session is revoked or the password changes', async () => {
   const tokenFor = async () =>
     String((await post('/v1/oauth/token', redemption(await codeOf({ access_type: 'online' }))))['access_token']);
   const [first, access] = [await tokenFor(), await tokenFor()];
@@ -245,7 +245,7 @@ test('an access token is refused here from the moment at which its session has e
   for (const token of [first, next]) expect((await profile(token)).status).toBe(401);
 });
 
-test('a profile that a client knows already is not sent again', async () => {
+test('an unchanged profile returns 304', async () => {
   const token = (await post('/v1/oauth/token', redemption(await codeOf())))['access_token'];
   const told = await profile(token);
   expect(await told.json()).toMatchObject({ uid, email, avatarDefault: true });
@@ -254,7 +254,7 @@ test('a profile that a client knows already is not sent again', async () => {
   expect([again.status, await again.text()]).toEqual([304, '']);
 });
 
-test('when kB was made is told to whoever may derive keys from it, and changes with a reset alone', async () => {
+test('the key rotation timestamp is returned only for Sync scopes and survives a password change', async () => {
   const age = async () =>
     (await client.scopedKeyData(sessionToken, { clientId: DESKTOP, scope: `${SYNC} profile` }))[SYNC];
   const born = await age();
@@ -270,7 +270,7 @@ test('when kB was made is told to whoever may derive keys from it, and changes w
   expect(await client.scopedKeyData(sessionToken, { clientId: DESKTOP, scope: 'profile' })).toEqual({});
 });
 
-test('whatever is signed in is listed, and can be signed out', async () => {
+test('all attached clients are listed and can be signed out', async () => {
   const granted = await post('/v1/token', redemption(await codeOf()));
   const other = await client.login({ email, password: PASSWORD });
   await client.putDevice(other.sessionToken, { name: 'Laptop', type: 'desktop' });
@@ -290,10 +290,10 @@ test('whatever is signed in is listed, and can be signed out', async () => {
   expect(await post('/v1/token', refreshed)).toMatchObject({ status: 401, errno: 110 });
 });
 
-test('a telephone changes its device without naming it, and is told the whole of it each time', async () => {
+test('a mobile client updates its device without an id and always gets the full device back', async () => {
   const { refresh_token: token } = await post('/v1/token', redemption(await codeOf()));
   const put = (members: object) => post('/v1/account/device', members, bearer(token));
-  // What Firefox for Android takes for a device: it refuses an answer that lacks one of these.
+  // Firefox for Android rejects a device that lacks any of these fields.
   const whole = { name: 'Telephone', type: 'mobile', availableCommands: {}, pushEndpointExpired: false };
   const { id, ...registered } = await put({ name: 'Telephone', type: 'mobile' });
   expect(registered).toMatchObject({ status: 200, ...whole });
@@ -305,7 +305,7 @@ test('a telephone changes its device without naming it, and is told the whole of
   expect(listed).toMatchObject([{ ...whole, id, availableCommands, isCurrentDevice: true, location: {} }]);
 });
 
-test('a telephone gets a refresh token for the session that a new password gave it', async () => {
+test('a mobile client gets a refresh token for its new session after a password change', async () => {
   const newPassword = 'the next password';
   const changed = await client.changePassword({ email, oldPassword: PASSWORD, newPassword, sessionToken });
   const session = String(changed?.sessionToken);
@@ -313,7 +313,7 @@ test('a telephone gets a refresh token for the session that a new password gave 
   const offline = { ...asked, access_type: 'offline' };
   const plainly = signedBy(session, 'POST', '/v1/token');
   expect(await post('/v1/token', asked, plainly)).not.toHaveProperty('refresh_token');
-  // Whoever saw that request and repeats it gets no such token: what it asks for must be signed.
+  // Replaying that header cannot yield a refresh token, because that requires a signed payload.
   expect(await post('/v1/token', offline, plainly)).toMatchObject({ errno: 110 });
   for (const path of ['/v1/token', '/v1/oauth/token']) {
     const signed = signedBy(session, 'POST', path, JSON.stringify(offline));
@@ -324,7 +324,7 @@ test('a telephone gets a refresh token for the session that a new password gave 
   }
 });
 
-test('a refresh token that was not made for Firefox Sync has no say over devices', async () => {
+test('a refresh token without a Sync scope cannot manage devices', async () => {
   const device = await client.putDevice(sessionToken, { name: 'Laptop', type: 'desktop' });
   const granted = await post('/v1/token', redemption(await codeOf({ scope: 'profile' })));
   const { refresh_token: token } = granted;
@@ -333,12 +333,12 @@ test('a refresh token that was not made for Firefox Sync has no say over devices
   expect(await client.devices(sessionToken)).toHaveLength(1);
 });
 
-test('asking for access tokens is use, which keeps a session from ending by itself', async () => {
+test('requesting access tokens keeps a session from expiring', async () => {
   const day = 86_400_000;
   const touches = jest.spyOn(accounts.fixture.writer, 'touchSession');
   for (let days = 0; days < 35; days += 7) {
     await client.accessToken(sessionToken, { clientId: DESKTOP, scope: 'profile' });
-    // It is written down in the background.
+    // The access time is written in the background.
     await Promise.all(touches.mock.results.map(({ value }) => value));
     accounts.fixture.clock.now += 7 * day;
   }
@@ -346,7 +346,7 @@ test('asking for access tokens is use, which keeps a session from ending by itse
   expect(await client.sessionStatus(sessionToken)).toMatchObject({ uid });
 });
 
-test('a device sends another what it takes, which waits for it, and can be asked for once more', async () => {
+test('a supported device command is queued and can be fetched again', async () => {
   const openUri = 'https://identity.mozilla.com/cmd/open-uri';
   const device = async (name: string, availableCommands: object) => {
     const { refresh_token: token } = await post('/v1/token', redemption(await codeOf()));
@@ -370,14 +370,14 @@ test('a device sends another what it takes, which waits for it, and can be asked
   expect(await send('ab'.repeat(16), openUri, {})).toMatchObject({ status: 400, errno: 123 });
 });
 
-/** Gives a session a device that takes messages. @returns its id */
+/** Registers a device that accepts commands. @returns its id */
 const addDevice = async (token: string) => {
   const path = '/v1/account/device';
   const device = { name: 'Laptop', type: 'desktop', availableCommands: { open: 'its key' } };
   return String((await post(path, device, signedBy(token, 'POST', path)))['id']);
 };
 
-test('a device gets all that waits for it, however large, in as many answers as that takes', async () => {
+test('a large command queue is delivered over several responses', async () => {
   const deviceId = await addDevice(sessionToken);
   const payload = JSON.stringify({ text: '€'.repeat(15_000) });
   const message = { uid, deviceId, command: 'open', payload, sender: null, createdAt: accounts.fixture.clock.now };
@@ -391,7 +391,7 @@ test('a device gets all that waits for it, however large, in as many answers as 
   expect(received.size).toBe(40);
 });
 
-test('whoever has not proven the address of an account sends its devices nothing', async () => {
+test('an unverified account cannot send device commands', async () => {
   const fresh = await client.createAccount({ email: `new-${email}`, password: PASSWORD });
   const target = await addDevice(fresh.sessionToken);
   const path = '/v1/account/devices/invoke_command';

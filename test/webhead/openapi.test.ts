@@ -1,4 +1,4 @@
-/** The API document is that of the routes, and says every error that they can answer. */
+/** Checks that the OpenAPI document matches the routes and lists all their errors. */
 
 import { readFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
@@ -9,14 +9,14 @@ import type { WebheadService } from '../../app/webhead/service.ts';
 
 const routes = allRoutes({ redirectDomain: 'firefox.com', development: false } as WebheadService);
 
-test('the document that stands is that of the routes; npm run openapi writes it', async () => {
+test('the committed document is up to date (regenerate with npm run openapi)', async () => {
   const written = await readFile('docs/openapi/accounts.json', 'utf8');
   expect(JSON.parse(written)).toEqual(openApiDocument(routes));
 });
 
-test('every error of the table can be answered by some route, or is told to be for all of them', () => {
+test('every error is declared by a route or is a known exception', () => {
   const told = new Set(routes.flatMap((route) => errorsOf(route)));
-  // Told by the server itself, whatever the path; or kept for clients, and sent by no route of today.
+  // These are returned independently of the route, or are unused but kept for clients.
   const elsewhere = [
     'NOT_FOUND',
     'ENDPOINT_RETIRED',
@@ -29,7 +29,7 @@ test('every error of the table can be answered by some route, or is told to be f
   expect(untold).toEqual([]);
 });
 
-test('every route has a sentence, a schema of its answer, and its errors by status', () => {
+test('every route has a summary, a response schema and errors by status', () => {
   const { paths } = openApiDocument(routes) as {
     paths: Record<string, Record<string, { summary: string; responses: Record<string, unknown> }>>;
   };

@@ -1,4 +1,4 @@
-/** Where browsers find the pages, and what their headers forbid everybody else. */
+/** Tests the pages' paths and security headers. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { type AccountsService, startAccountsService } from '../support/accounts-service.ts';
@@ -22,7 +22,7 @@ test.each([
     '/pages/',
     '/pages/reset_password',
   ],
-])('%s is a page that nobody can frame, and that runs and tells nothing from or to elsewhere', async (url) => {
+])('%s is a page that forbids framing, cross-origin resources and referrers', async (url) => {
   const { statusCode, headers, body } = await accounts.app.inject({ url, headers: BROWSER });
   expect([statusCode, headers['content-type']]).toEqual([200, 'text/html; charset=utf-8']);
   expect(headers).toMatchObject({
@@ -39,17 +39,17 @@ test.each([
   for (const name of ['default-src', 'frame-ancestors', 'base-uri', 'form-action'])
     expect(policy.get(name)).toBe("'none'");
   for (const name of ['script-src', 'style-src', 'connect-src', 'img-src']) expect(policy.get(name)).toBe("'self'");
-  // Whatever the query says, it is not in the page.
+  // The query string is never reflected.
   expect(body).not.toContain('client_id');
 });
 
-test('the root tells programs the release, as it did before there was a page', async () => {
+test('the root returns version JSON to non-browser clients', async () => {
   const { body, headers } = await accounts.app.inject({ url: '/', headers: { accept: '*/*' } });
   expect(JSON.parse(body)).toHaveProperty('version');
   expect(headers['vary']).toContain('accept');
 });
 
-test('what pages load is packed for those who can open it', async () => {
+test('assets are gzipped if the client accepts it', async () => {
   const url = '/pages/assets/avatar.svg';
   const packed = await accounts.app.inject({ url, headers: { 'accept-encoding': 'gzip, br' } });
   const plain = await accounts.app.inject({ url });

@@ -1,4 +1,4 @@
-/** A password that moved while it was stretched: stretched once more, with what the refusal told, and the account is not read again. */
+/** Tests the retry when an account's salt changes during password hashing. */
 
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { CommandOutcome } from '../../app/storage/commands/table.ts';
@@ -17,7 +17,7 @@ beforeEach(async () => {
 });
 afterEach(() => accounts.close());
 
-/** A claim on an account, run against a dbwriter that answers what it is told to; and what was asked meanwhile. */
+/** Runs `withPassword` against scripted dbwriter responses and records the calls. */
 async function claim(answers: readonly CommandOutcome<'login'>[]) {
   const { fixture, service } = accounts;
   const created = await fixture.writer.createAccount({
@@ -68,7 +68,7 @@ const session = {
   session: { sessionToken: '00'.repeat(32), authAt: 1 },
 } as const;
 
-test('the second time is with the salt and the version of the refusal, without a second read', async () => {
+test('retries with the salt and version from the rejection, without a second read', async () => {
   const { ended, asked, uid } = await claim([moved, session]);
   expect((await ended).ended).toEqual(session);
   expect(asked).toEqual({
@@ -84,7 +84,7 @@ test('the second time is with the salt and the version of the refusal, without a
   });
 });
 
-test('a password that moves twice is refused', async () => {
+test('rejects the password if the salt changes twice', async () => {
   const twice = await claim([moved, moved]);
   await expect(twice.ended).rejects.toMatchObject({ errno: 103 });
   expect(twice.asked.stretchedWith).toHaveLength(2);
@@ -96,7 +96,7 @@ test('a wrong password is not tried again', async () => {
   expect(asked.stretchedWith).toHaveLength(1);
 });
 
-test('a salt that demands a reset is told as that, also when the refusal brings it, and is not stretched with', async () => {
+test('reports a forced reset from the rejection without hashing again', async () => {
   const { ended, asked } = await claim([{ ...moved, authSalt: 'ff'.repeat(32) }]);
   await expect(ended).rejects.toMatchObject({ errno: 126 });
   expect(asked.stretchedWith).toHaveLength(1);

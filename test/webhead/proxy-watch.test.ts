@@ -1,4 +1,4 @@
-/** Proxies in front: which address of a request is the client's, and when the log says that their number looks wrong. */
+/** Tests client address extraction behind proxies, and the warning about a wrong proxy count. */
 
 import { expect, test } from '@jest/globals';
 import type { FastifyRequest } from 'fastify';
@@ -19,12 +19,12 @@ test.each([
   // Written by a proxy, since there are no more entries than proxies.
   ['203.0.113.1', 2, '203.0.113.1'],
   ['203.0.113.1:4711', 1, '203.0.113.1'],
-  // One home has all addresses of such a network.
+  // One household controls a whole /64.
   ['[2001:db8::1]:4711', 1, '2001:db8:0:0::/64'],
   ['2001:DB8:0:0:ffff::2', 1, '2001:db8:0:0::/64'],
   ['2001:db8:0:1::1', 1, '2001:db8:0:1::/64'],
   ['1:2:3:4:5:6:7:8', 1, '1:2:3:4::/64'],
-  // Machines of one office, and others who are reached through a translator, have a network in common.
+  // Link-local, private and NAT64 prefixes are shared by many clients, so the full address is used.
   ['fe80::1%eth0', 1, 'fe80::1'],
   ['FD00::1:2', 1, 'fd00::1:2'],
   ['64:ff9b::203.0.113.1', 1, '64:ff9b::cb00:7101'],
@@ -33,11 +33,11 @@ test.each([
   ['203.0.113.1', 0, '127.0.0.1'],
   [undefined, 1, '127.0.0.1'],
   [' ', 1, '127.0.0.1'],
-] as const)('of "%s" behind %i proxies the client is %s', (forwardedFor, proxies, client) => {
+] as const)('for "%s" behind %i proxies, the client is %s', (forwardedFor, proxies, client) => {
   expect(addressOf(forwardedFor, proxies)).toBe(client);
 });
 
-/** What the log is told when so many requests come with a header each. */
+/** Returns the warnings logged for a sequence of headers. */
 function toldOf(proxies: number, headers: readonly (string | undefined)[], clock = { now: 0 }) {
   const told: object[] = [];
   const log = { warn: (line: object) => told.push(line) } as unknown as Log;
@@ -53,23 +53,19 @@ test.each([
   ['a container’s gateway behind it', 1, ', 172.18.0.1', 2],
   ['a proxy where none is expected', 0, '', 1],
   ['one proxy where two are expected', 2, '', 1],
-])('%s is told, once an hour', (_what, proxies, behind, seen) => {
+])('warns once an hour about %s', (_what, proxies, behind, seen) => {
   expect(toldOf(proxies, visitors(200, behind))).toEqual([{ proxies, proxiesSeen: seen }]);
 });
 
-test('a proxy that does not add the address is told', () => {
+test('warns about a proxy that does not append the address', () => {
   expect(toldOf(1, Array(10).fill(undefined))).toEqual([{ proxies: 1, proxiesSeen: 0 }]);
 });
 
 test.each([
   ['the right number', 1, visitors(200, '')],
   ['clients without a proxy', 0, Array(200).fill(undefined)],
-  [
-    'what single clients make up',
-    1,
-    [...visitors(9, ', 198.51.100.7'), '203.0.113.1', ...visitors(9, ', 198.51.100.7')],
-  ],
+  ['occasional forged headers', 1, [...visitors(9, ', 198.51.100.7'), '203.0.113.1', ...visitors(9, ', 198.51.100.7')]],
   ['proxies of the clients’ own networks', 1, Array(200).fill('10.1.2.3, 198.51.100.7')],
-])('nothing is said of %s', (_what, proxies, headers) => {
+])('does not warn about %s', (_what, proxies, headers) => {
   expect(toldOf(proxies, headers)).toEqual([]);
 });

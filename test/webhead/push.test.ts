@@ -1,4 +1,4 @@
-/** Messages to devices: what a push service gets, what only the device can read, and what is never told. */
+/** Tests push encryption, concurrency limits and logging. */
 
 import { createECDH, randomBytes } from 'node:crypto';
 import { createServer, type IncomingHttpHeaders, type Server } from 'node:http';
@@ -13,7 +13,7 @@ import { createPush } from '../../app/webhead/push.ts';
 import { SILENT } from '../support/store-fixture.ts';
 import { until } from '../support/until.ts';
 
-/** What devices decrypt with. */
+/** Decrypts messages as a device would. */
 const ece = createRequire(join(process.cwd(), 'package.json'))('http_ece') as {
   decrypt(body: Buffer, parameters: object): Buffer;
 };
@@ -81,20 +81,20 @@ const device = (changes: Partial<DeviceRecord> = {}): DeviceRecord => ({
   ...changes,
 });
 
-test('a ping is an empty request that nobody keeps for later', async () => {
+test('a ping has an empty body and a TTL of 0', async () => {
   const { push } = makePush();
   push.ping([device({ pushCallback: null }), device()]);
   await arrived.promise;
   expect(pushed).toMatchObject([{ url: '/wake/secret-of-a-browser', headers: { ttl: '0' }, body: Buffer.alloc(0) }]);
 });
 
-test('a message can be read by the device alone', async () => {
+test('only the device can decrypt a message', async () => {
   const { push } = makePush();
   const keys = createECDH('prime256v1');
   const pushPublicKey = keys.generateKeys('base64url');
   const authSecret = randomBytes(16);
   const payload = '{"version":1,"command":"fxaccounts:device_connected","data":{"deviceName":"Phone"}}';
-  // One without keys cannot be sent anything that only it can read, so nothing is sent to it.
+  // The device without keys is skipped.
   push.send([device(), device({ pushPublicKey, pushAuthKey: authSecret.toString('base64url') })], {
     payload,
     ttlSeconds: 60,
@@ -109,10 +109,10 @@ test('a message can be read by the device alone', async () => {
 });
 
 test.each([
-  ['a refusal', () => device()],
-  ['a push service that is gone', () => device({ pushCallback: `${url}/reset/secret-of-a-browser` })],
-  ['keys that are none', () => device({ pushPublicKey: 'ab'.repeat(32), pushAuthKey: 'abc' })],
-])('%s is logged without the address', async (_what, makeDevice) => {
+  ['a rejected push', () => device()],
+  ['a connection reset', () => device({ pushCallback: `${url}/reset/secret-of-a-browser` })],
+  ['an invalid push key', () => device({ pushPublicKey: 'ab'.repeat(32), pushAuthKey: 'abc' })],
+])('%s is logged without the push URL', async (_what, makeDevice) => {
   answerStatus = 410;
   const { push, lines, logged } = makePush();
   const refused = makeDevice();
@@ -123,7 +123,7 @@ test.each([
   expect(JSON.stringify(lines)).not.toContain('secret-of-a-browser');
 });
 
-test('more of an account than are allowed in flight are dropped, on the record, and none of another', async () => {
+test('pushes over the per-account limit are dropped and logged without affecting other accounts', async () => {
   const { push, lines } = makePush();
   const ofOne = Array.from({ length: 66 }, () => device());
   push.ping([...ofOne, device({ uid: 'ba'.repeat(16) })]);
@@ -131,7 +131,7 @@ test('more of an account than are allowed in flight are dropped, on the record, 
   while (pushed.length < 65) await new Promise((resolve) => setImmediate(resolve));
 });
 
-test('more in all than are allowed in flight are dropped', async () => {
+test('pushes over the global limit are dropped', async () => {
   const { push, lines } = makePush();
   push.ping(Array.from({ length: 513 }, (_, index) => device({ uid: String(index) })));
   expect(lines.map(({ text }) => text)).toEqual(['a push was dropped']);

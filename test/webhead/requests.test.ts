@@ -1,4 +1,4 @@
-/** What holds for every request: headers, refusals, and signatures by Hawk. */
+/** Tests behavior common to all routes: headers, errors and Hawk authentication. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { type AccountsService, startAccountsService } from '../support/accounts-service.ts';
@@ -16,8 +16,8 @@ afterAll(async () => {
   await accounts.close();
 });
 
-describe('every answer', () => {
-  test('carries the headers that clients and browsers rely on, errors too', async () => {
+describe('the API', () => {
+  test('sets the common headers on successes and errors', async () => {
     for (const url of ['/v1/nothing', '/__lbheartbeat__']) {
       const { headers } = await call('GET', url);
       expect(headers).toMatchObject({
@@ -36,7 +36,7 @@ describe('every answer', () => {
     }
   });
 
-  test('to a preflight is empty and allows what clients send', async () => {
+  test('returns an empty preflight response with CORS headers', async () => {
     const { statusCode, body, headers } = await accounts.app.inject({ method: 'OPTIONS', url: '/v1/account/login' });
     expect([statusCode, body]).toEqual([200, '']);
     expect(headers).toMatchObject({
@@ -56,7 +56,7 @@ describe('every answer', () => {
     ['POST', '/v1/get_random_bytes', 'x'.repeat(16_385), 413, 113],
     ['POST', '/v1/account/login', {}, 400, 108],
     ['GET', '/v1/session/status', undefined, 401, 110],
-  ] as const)('%s %s is refused as its number says', async (method, url, body, status, errno) => {
+  ] as const)('rejects %s %s with the expected status and errno', async (method, url, body, status, errno) => {
     const answer = await call(method, url, { body });
     expect(answer.status).toBe(status);
     expect(answer.body).toMatchObject({
@@ -68,7 +68,7 @@ describe('every answer', () => {
     });
   });
 
-  test('names what is missing, what is wrong, and where', async () => {
+  test('names the missing or invalid field and its source', async () => {
     expect((await call('POST', '/v1/account/login', { body: { authPW } })).body).toMatchObject({
       errno: 108,
       param: 'email',
@@ -85,7 +85,7 @@ describe('every answer', () => {
     expect((await call('GET', '/v1/account/status')).body).toMatchObject({ errno: 108, param: 'uid' });
   });
 
-  test('ignores members that it does not know, and a form is refused', async () => {
+  test('ignores unknown fields and rejects form bodies', async () => {
     const { status } = await call('POST', '/v1/account/create', {
       body: { email: address(), authPW, preVerified: true, metricsContext: { flowId: 'x' }, foo: 1 },
     });
@@ -99,7 +99,7 @@ describe('every answer', () => {
     expect([form.statusCode, form.json().errno]).toEqual([415, 999]);
   });
 
-  test('of random bytes comes whatever the body is', async () => {
+  test('returns random bytes for any request body', async () => {
     for (const [type, payload] of [
       ['text/plain', 'x'],
       ['application/json', ''],
@@ -117,7 +117,7 @@ describe('every answer', () => {
 });
 
 describe('a signed request', () => {
-  test('is taken with and without a hash, and with another time within 20 years', async () => {
+  test('is accepted with or without a hash, and with up to 20 years of clock skew', async () => {
     const { token } = await create();
     const status = (changes: object) => call('GET', '/v1/session/status', { signed: { ...bySession(token), changes } });
     const now = Math.floor(accounts.fixture.clock.now / 1000);
@@ -129,14 +129,14 @@ describe('a signed request', () => {
     expect([late.status, late.body.errno, late.body.serverTime]).toEqual([401, 111, now]);
   });
 
-  test('is taken twice: clients repeat theirs', async () => {
+  test('can be replayed, because clients reuse headers', async () => {
     const { token } = await create();
     const headers = { authorization: authorization('/v1/session/status', 'GET', bySession(token)) };
     expect((await call('GET', '/v1/session/status', { headers })).status).toBe(200);
     expect((await call('GET', '/v1/session/status', { headers })).status).toBe(200);
   });
 
-  test('for another path, method or host is refused with a bad MAC', async () => {
+  test('for another path or method is rejected with a bad MAC', async () => {
     const { token } = await create();
     const wrong = [
       authorization('/v1/session/other', 'GET', bySession(token)),
@@ -148,7 +148,7 @@ describe('a signed request', () => {
     }
   });
 
-  test('by an unknown, malformed or otherwise meant id is refused alike', async () => {
+  test('gets the same error for an unknown, malformed or wrong-kind id', async () => {
     const { token } = await create();
     const unknown = await call('GET', '/v1/session/status', { signed: bySession('00'.repeat(32)) });
     const otherKind = await call('GET', '/v1/session/status', { signed: { kind: 'keyFetchToken', token } });
@@ -170,12 +170,12 @@ describe('a signed request', () => {
     ['Hawk id="a"', 400, 999],
     ['Hawk', 400, 999],
     [`Hawk id="${'a'.repeat(64)}", ts="x", nonce="a", mac="b"`, 400, 999],
-  ])('with the header %j is refused with %i', async (header, status, errno) => {
+  ])('with the header %j is rejected with %i', async (header, status, errno) => {
     const answer = await call('GET', '/v1/session/status', header === '' ? {} : { headers: { authorization: header } });
     expect([answer.status, answer.body.errno]).toEqual([status, errno]);
   });
 
-  test('with strict clocks is refused late, and refused twice', async () => {
+  test('is rejected under strict Hawk if stale or replayed', async () => {
     const strict = await startAccountsService({ hawkSkewSeconds: 60 });
     const { sessionToken } = (
       await strict.app.inject({
@@ -198,7 +198,7 @@ describe('a signed request', () => {
   });
 });
 
-test('the version tells the release in the known order, in lines', async () => {
+test('the version document is pretty-printed in the expected field order', async () => {
   for (const url of ['/', '/__version__']) {
     const { body } = await accounts.app.inject({ method: 'GET', url });
     expect(body).toMatch(/^\{\n {2}"version": ".*",\n {2}"commit": ".*",\n {2}"source": ".*"/);

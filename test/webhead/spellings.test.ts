@@ -1,4 +1,7 @@
-/** One person, however the address is typed: a password is right by the spelling that it was set with, and whoever comes with another is told. */
+/**
+ * Tests sign-in with different spellings of an email address. The password is salted with one spelling, and clients
+ * that use another get a hint.
+ */
 
 import { createHash, randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -12,7 +15,7 @@ import { STORES } from '../support/stores.ts';
 const OLD = 'the old one';
 const NEW = 'the new one';
 
-describe.each(STORES)('over $name', ({ open }) => {
+describe.each(STORES)('with $name', ({ open }) => {
   let accounts: AccountsService;
   let stored: string;
   let typed: string;
@@ -28,11 +31,11 @@ describe.each(STORES)('over $name', ({ open }) => {
     const { statusCode, body } = await accounts.app.inject({ method: 'POST', url: path, payload, headers });
     return { status: statusCode, body: JSON.parse(body) };
   };
-  /** As clients derive it: salted with the address. */
+  /** Derives a stand-in authPW, salted with the address as clients do. */
   const proven = (email: string, password: string) => createHash('sha256').update(`${email}:${password}`).digest('hex');
   const login = (email: string, password: string) =>
     post('/v1/account/login', { email, authPW: proven(email, password) });
-  /** A client of which the service learns nothing beside the request itself, and which does as it is told however often. */
+  /** Signs in like a legacy client that sends no original address and follows every hint. */
   const signIn = async (email: string, password: string): Promise<number> => {
     const { status, body } = await login(email, password);
     return body.errno === 120 ? signIn(body.email, password) : (body.errno ?? status);
@@ -43,7 +46,7 @@ describe.each(STORES)('over $name', ({ open }) => {
     const mail = accounts.fixture.mails.findLast(({ kind }) => kind === 'reset-password');
     return mail !== undefined && 'code' in mail ? mail.code : '';
   };
-  /** Resets the password by a client that tells only where it must how the address is typed. */
+  /** Resets the password without reporting which spelling salted it. */
   const reset = async ({ asked, salted }: { asked: string; salted: string }) => {
     const { passwordForgotToken } = (await post('/v1/password/forgot/send_code', { email: asked })).body;
     const verify = '/v1/password/forgot/verify_code';
@@ -54,7 +57,10 @@ describe.each(STORES)('over $name', ({ open }) => {
     const resetProof = proofOf('accountResetToken', accountResetToken, 'POST', '/v1/account/reset', payload);
     expect((await post('/v1/account/reset', body, resetProof.authorization)).status).toBe(200);
   };
-  /** Changes the password as fxa-js-client 0.1 does: it proves the old one by the spelling that it is told, and derives the new one with what was typed. */
+  /**
+   * Changes the password as fxa-js-client 0.1 does: the old password uses the hinted spelling, and the new one uses the
+   * typed spelling.
+   */
   const change = async (email: string) => {
     const start = (spelling: string) =>
       post('/v1/password/change/start', { email: spelling, oldAuthPW: proven(spelling, OLD) });
@@ -66,7 +72,7 @@ describe.each(STORES)('over $name', ({ open }) => {
     expect((await post(finish, set, authorization)).status).toBe(200);
   };
 
-  test('a password that was reset with the address in another case lets in whoever types it so, then everybody', async () => {
+  test('after a reset in a different case, that spelling signs in and is then hinted to others', async () => {
     await signUp();
     await reset({ asked: typed, salted: typed });
     expect(accounts.fixture.mails.map(({ to }) => to)).toEqual([stored, stored]);
@@ -77,11 +83,11 @@ describe.each(STORES)('over $name', ({ open }) => {
   });
 
   test.each([
-    ['as it was asked for', () => ({ asked: typed, salted: typed })],
-    ['as the mail names it', () => ({ asked: typed, salted: stored })],
-    ['in a third way', () => ({ asked: stored, salted: typed })],
+    ['as typed in the request', () => ({ asked: typed, salted: typed })],
+    ['as stored', () => ({ asked: typed, salted: stored })],
+    ['in a different spelling from the request', () => ({ asked: stored, salted: typed })],
   ])(
-    'after a reset with the address %s every likely spelling leads in, and a wrong password nowhere',
+    'after a reset salted with the address %s, every likely spelling works and the old password fails',
     async (_, how) => {
       await signUp();
       await reset(how());
@@ -94,7 +100,7 @@ describe.each(STORES)('over $name', ({ open }) => {
     },
   );
 
-  test('a spelling that is not known yet is guessed from how the mail was asked for', async () => {
+  test('an unconfirmed spelling is inferred from the reset request', async () => {
     await signUp();
     await reset({ asked: typed, salted: typed });
     expect(await signIn(stored, NEW)).toBe(200);
@@ -103,7 +109,7 @@ describe.each(STORES)('over $name', ({ open }) => {
   test.each([
     ['in lower case', () => typed],
     ['as it is stored', () => stored],
-  ])('a password that was changed with the address %s lets everybody in, the old one nobody', async (_, how) => {
+  ])('after a change with the address %s, every spelling works and the old password fails', async (_, how) => {
     await signUp();
     await change(how());
     expect(await signIn(stored, OLD)).toBe(103);
@@ -112,10 +118,10 @@ describe.each(STORES)('over $name', ({ open }) => {
     expect(await signIn(stored.toUpperCase(), NEW)).toBe(200);
   });
 
-  test('who was told how to type the address has spent no guess by it, and whoever guesses is stopped', async () => {
+  test('following a hint does not count as a guess, but real guesses are limited', async () => {
     await signUp();
     for (let times = 0; times < 6; times += 1) expect(await signIn(typed, OLD)).toBe(200);
-    // A slip of the finger is one guess by each spelling: the right password is let through after it.
+    // A typo counts once per spelling, which still leaves an attempt for the correct password.
     expect(await signIn(typed, 'a slip')).toBe(103);
     expect(await signIn(typed, OLD)).toBe(200);
     const guesses = [];
@@ -123,7 +129,7 @@ describe.each(STORES)('over $name', ({ open }) => {
     expect(guesses).toEqual([120, 120, 114, 114]);
   });
 
-  test('our own client tells how the address is typed, so that the first sign-in elsewhere is sure', async () => {
+  test('the client library reports its spelling, so the next sign-in gets the right hint', async () => {
     const client = createAccountsClient({
       url: PUBLIC_URL,
       now: () => accounts.fixture.clock.now,
@@ -152,11 +158,11 @@ describe.each(STORES)('over $name', ({ open }) => {
     expect(await client.accountExists(stored)).toBe(false);
   });
 
-  describe('an address whose domain has letters beyond ASCII', () => {
+  describe('an address with a non-ASCII domain', () => {
     const written = 'ana@b\u00fccher.example';
     const encoded = 'ana@xn--bcher-kva.example';
     const uidOf = async (email: string) => (await accountOfAddress(accounts.fixture.reader, email, CONTEXT))?.uid;
-    /** As releases before claimed it. */
+    /** Stores an account under its unconverted address, as earlier releases did. */
     const claim = async (number: number, email: string, verified: boolean) => {
       const account = accountOf(number, { email, normalizedEmail: email, verified });
       expect(await accounts.fixture.store.createAccount(account, { replacesUid: undefined, events: [] })).toBe(
@@ -165,23 +171,20 @@ describe.each(STORES)('over $name', ({ open }) => {
       return account.uid;
     };
 
-    test('of two sign-ups at one moment, one by each spelling, one makes the account, and both find it', async () => {
+    test('gets one account from concurrent sign-ups with both spellings', async () => {
       const made = await Promise.all([signUp(written), signUp(encoded)]);
       expect(made.map(({ status }) => status).sort()).toEqual([200, 400]);
       expect(await signIn(written, OLD)).toBe(200);
       expect(await signIn(encoded, OLD)).toBe(200);
     });
 
-    test.each([written, encoded])(
-      'an account that stands under %s is found by both, and has the address',
-      async (key) => {
-        const uid = await claim(1, key, true);
-        expect([await uidOf(written), await uidOf(encoded)]).toEqual([uid, uid]);
-        for (const email of [written, encoded]) expect((await signUp(email)).body.errno).toBe(101);
-      },
-    );
+    test.each([written, encoded])('stored under %s is found and reserved for both spellings', async (key) => {
+      const uid = await claim(1, key, true);
+      expect([await uidOf(written), await uidOf(encoded)]).toEqual([uid, uid]);
+      for (const email of [written, encoded]) expect((await signUp(email)).body.errno).toBe(101);
+    });
 
-    test('an unverified one is replaced where it stands, by one of those who claim it at one moment', async () => {
+    test('has its unverified account replaced by exactly one concurrent sign-up', async () => {
       await claim(1, written, false);
       const made = await Promise.all([signUp(written), signUp(encoded)]);
       expect(made.map(({ status }) => status).sort()).toEqual([200, 400]);
@@ -189,7 +192,7 @@ describe.each(STORES)('over $name', ({ open }) => {
       expect(await uidOf(encoded)).toBe(await uidOf(written));
     });
 
-    test('where each spelling has an account, each leads to its own', async () => {
+    test('resolves each spelling to its own account if both exist', async () => {
       const uids = [await claim(1, written, true), await claim(2, encoded, true)];
       expect([await uidOf(written), await uidOf(encoded)]).toEqual(uids);
     });
@@ -205,11 +208,11 @@ describe.each(STORES)('over $name', ({ open }) => {
       expect((await signUp(other)).body.errno).toBe(101);
     });
 
-    test('who signed up here, and again at an older release that did not know of it, has a way into both accounts', async () => {
+    test('keeps both accounts accessible after an older release creates a duplicate', async () => {
       const { uid } = (await signUp(written)).body;
       const again = await claim(2, written, true);
       expect([await uidOf(written), await uidOf(encoded)]).toEqual([again, uid]);
-      // As clients do that typed the other spelling, and were told this one.
+      // The request of a client that typed the other spelling and followed the hint.
       const told = { email: written, originalLoginEmail: encoded, authPW: proven(written, OLD) };
       expect(await login(encoded, OLD)).toMatchObject({ body: { errno: 120, email: written } });
       expect(await post('/v1/account/login', told)).toMatchObject({ status: 200, body: { uid } });

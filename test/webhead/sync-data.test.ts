@@ -1,4 +1,4 @@
-/** What the page of the account shows of Firefox Sync and may delete, with a real storage service behind a dbwriter's commands. */
+/** Tests the routes that measure and delete Sync data, through a dbwriter and a real storage service. */
 
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
@@ -82,7 +82,7 @@ beforeEach(async () => {
 });
 
 let lastUid = 0;
-/** Gives the account a user of the storage service, with a bookmark of so many characters. */
+/** Creates a storage user with one bookmark of the given size. */
 const store = (address: string, characters: number, node = NODE): number => {
   lastUid += 1;
   users.set(address, { uid: lastUid, node });
@@ -100,7 +100,7 @@ test('an account that never synced stores nothing', async () => {
   expect(await client.syncData(sessionToken)).toEqual({ isStoredHere: true, collections: {} });
 });
 
-test('what Firefox and Thunderbird store is measured together, and deleted together, by the password alone', async () => {
+test('measures Firefox and Thunderbird data together, and deletes both only with the password', async () => {
   const firefox = store(firefoxUser, 1000);
   const thunderbird = store(firefoxUser.replace('@', ':thunderbird@'), 500, EARLIER_NODE);
   const stranger = store('stranger@accounts.example', 7);
@@ -114,7 +114,7 @@ test('what Firefox and Thunderbird store is measured together, and deleted toget
   expect([firefox, thunderbird, stranger].map(collectionsOf)).toEqual([[], [], ['bookmarks']]);
 });
 
-test('where another node has some of the data, nothing is told and nothing deleted', async () => {
+test('neither measures nor deletes if any data is on an external node', async () => {
   const firefox = store(firefoxUser, 10);
   users.set(firefoxUser.replace('@', ':thunderbird@'), { uid: 1, node: 'https://node.example.org' });
   expect(await client.syncData(sessionToken)).toEqual({ isStoredHere: false, collections: {} });
@@ -122,7 +122,7 @@ test('where another node has some of the data, nothing is told and nothing delet
   expect(collectionsOf(firefox)).toEqual(['bookmarks']);
 });
 
-test('nobody but a dbwriter may ask the storage service', async () => {
+test('the storage service accepts these calls only from a dbwriter', async () => {
   const stranger = callerWith('00'.repeat(32));
   for (const path of ['/v1/usage', '/v1/deletion'])
     expect((await stranger.call(path, { users: [{ uid: 1, node: NODE }] })).statusCode).toBe(401);
@@ -131,7 +131,7 @@ test('nobody but a dbwriter may ask the storage service', async () => {
   expect(wrong.statusCode).toBe(400);
 });
 
-test('without the storage service there is an answer to wait by, and the list of devices all the same', async () => {
+test('returns errno 201 while the storage service is down, but still lists devices', async () => {
   store(firefoxUser, 10);
   await caller.close();
   await expect(client.syncData(sessionToken)).rejects.toMatchObject({ errno: 201 });
@@ -140,7 +140,7 @@ test('without the storage service there is an answer to wait by, and the list of
   caller = callerWith(SECRETS.current.key);
 });
 
-test('the list of devices says when each last got a token for Sync, which other tokens do not change', async () => {
+test('the last sync time changes only when a Sync token is issued', async () => {
   const { clock } = accounts.fixture;
   const syncTime = async () => (await client.attachedClients(sessionToken))[0]?.lastSyncTime;
   /** Recorded in the background. */

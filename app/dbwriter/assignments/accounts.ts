@@ -1,18 +1,18 @@
-/** Looks up the account behind a user of a service, since account events do not reach users who have no record yet. */
+/** Looks up the account of a token server user, since account events do not reach users who have no record yet. */
 
 import { parseAccountUser } from '../../assignments/account-users.ts';
 import type { AccountStore } from '../../storage/ports.ts';
 
 export type AccountState =
-  /** Another issuer's user: only its events say when credentials end. */
+  /** A user of another issuer. Only that issuer's events revoke the user's credentials. */
   | { readonly state: 'foreign' }
   | { readonly state: 'deleted' }
   | { readonly state: 'live'; readonly generation: number };
 
-/** Reads the state as all regions know it. @throws StoreUnavailable */
+/** Reads the account state with a cross-region read. @throws StoreUnavailable */
 export type AccountLookup = (email: string) => Promise<AccountState>;
 
-/** @param accountsHost services know an account of ours as its uid at this host */
+/** @param accountsHost the host in the `UID@HOST` address by which services identify an account */
 export function createAccountLookup(
   store: Pick<AccountStore, 'accountByUid' | 'confirmedAccount'>,
   accountsHost: string,

@@ -1,5 +1,6 @@
 /**
- * Commands for token servers: decide about a user by the data of all regions, write the decision, and decide again when another write came first.
+ * Commands for token servers. Assignment uses optimistic concurrency: read the user from all regions, write
+ * conditionally, and retry on conflict.
  */
 
 import { decideUser, type UserClaims } from '../../assignments/decide-user.ts';
@@ -9,16 +10,16 @@ import { ofWholeAccount } from '../../storage/end-credentials.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { AccountLookup, AccountState } from './accounts.ts';
 
-/** How often other writers may change the user meanwhile: devices of one person that sign in at once. */
+/** Conflicts occur when several of a user's devices sign in at the same time. */
 const DECISIONS_MAX = 8;
 
 type AssignOutcome = Awaited<ReturnType<AssignmentWriter['settleUser']>>;
 type AssignInput = Parameters<AssignmentWriter['settleUser']>[0];
 
 interface AssignmentOptions {
-  /** @default - every user is another issuer's */
+  /** @default - all users are treated as belonging to another issuer */
   readonly accountOf?: AccountLookup;
-  /** Called after a user has left a uid for a new one, before the new one is returned. @default - nothing */
+  /** Called after a user's uid is replaced, before the new uid is returned. @default - no-op */
   readonly onReplaced?: () => Promise<void>;
 }
 
@@ -39,9 +40,9 @@ export function createAssignmentCommands(store: AssignmentStore, options: Assign
 }
 
 /**
- * Decides about a user, and again whenever another writer was faster.
- * @param decide resolves to undefined when the user changed after it was read
- * @throws StoreUnavailable when other writers are always faster
+ * Retries a read-modify-write of a user until it succeeds without a conflict.
+ * @param decide resolves to undefined if the user changed after it was read
+ * @throws StoreUnavailable if every attempt conflicts
  */
 export async function retryUntilDecided<Value>(decide: () => Promise<Value | undefined>): Promise<Value> {
   for (let decisions = 0; decisions < DECISIONS_MAX; decisions += 1) {
@@ -51,7 +52,7 @@ export async function retryUntilDecided<Value>(decide: () => Promise<Value | und
   throw new StoreUnavailable(`a user changed ${DECISIONS_MAX} times while a node was being assigned: try again`);
 }
 
-/** Undefined when another writer was faster. */
+/** Returns undefined on a write conflict. */
 async function assignOnce(
   store: AssignmentStore,
   input: AssignInput,
@@ -64,17 +65,17 @@ async function assignOnce(
   const claims = { generation: BigInt(input.generation), keysChangedAt: BigInt(input.keysChangedAt), clientState };
   const decided = decideUser(seen, claims, { newUsers });
   if (decided.decision === 'refuse') return { outcome: 'refused', refusal: decided.refusal };
-  // Before anything is stored: a revoked proof must neither take a slot nor name the user's key.
+  // Check before writing, so that a revoked credential can neither use node capacity nor set the user's client state.
   if (isRevoked(await options.accountOf(email), claims)) return REVOKED;
   if (decided.decision === 'assign') return assignUid(store, { user, pattern, seen, claims: decided.user }, options);
-  // Users without a record are assigned or refused.
+  // Unreachable: a user without a record is always assigned or rejected above.
   if (seen === undefined) return undefined;
   if (decided.decision === 'accept') return assignedAnswer(pattern, seen);
   const raised = await store.raiseUser(user, { seen, claims: decided.user });
   return raised === 'raised' ? assignedAnswer(pattern, { ...seen, ...decided.user }) : undefined;
 }
 
-/** A proof without a generation cannot be compared with the password. */
+/** A credential without a generation cannot be checked against password changes. */
 function isRevoked(account: AccountState, { generation }: UserClaims): boolean {
   if (account.state !== 'live') return account.state === 'deleted';
   return generation > 0n && generation < BigInt(account.generation);
@@ -87,7 +88,7 @@ interface NewUid {
   readonly claims: UserClaims;
 }
 
-/** Undefined when another writer was faster. */
+/** Returns undefined on a write conflict. */
 async function assignUid(
   store: AssignmentStore,
   { user, pattern, seen, claims }: NewUid,
@@ -99,7 +100,7 @@ async function assignUid(
     await onReplaced();
     return assignedAnswer(pattern, assigned.user);
   }
-  // An event that was delivered between the check of the account and the user's first record found nothing to change.
+  // Check again: an account event delivered between the first check and the insert found no record to update.
   const account = await accountOf(user.email);
   if (!isRevoked(account, claims)) return assignedAnswer(pattern, assigned.user);
   if (account.state === 'live') await store.endOlderCredentials(user.email, { generation: account.generation });

@@ -1,4 +1,4 @@
-/** The commands of operators on nodes. */
+/** Operator commands that manage storage nodes and their user assignments. */
 
 import { RETIRED_GENERATION } from '../../assignments/decide-user.ts';
 import { accountOfAddress } from '../../storage/account-of-address.ts';
@@ -9,9 +9,9 @@ import type { AccountReader } from '../../storage/ports.ts';
 import { retryUntilDecided } from './assign-user.ts';
 import { switchUser } from './switch-user.ts';
 
-/** Clocks of dbwriters differ by less: a user who is given a node while it is revoked loses it all the same. */
+/** Maximum clock skew between dbwriters. Added to the revocation time so that it also covers concurrent assignments. */
 const SKEW_MS_MAX = 5000;
-/** Operators ask for one thing at a time. */
+/** Operators send one request at a time, so they can share one requester identity. */
 const REQUESTER = { clientAddress: 'operators' };
 const NO_CLAIMS = { generation: 0n, keysChangedAt: 0n, clientState: '' };
 
@@ -21,7 +21,7 @@ export function createNodeCommands({
   now,
 }: {
   readonly store: AssignmentStore & Pick<AccountReader, 'accountByEmail' | 'accountByUid'>;
-  /** The issuer, as certificates name it. */
+  /** The issuer host, as it appears in certificates. */
   readonly accountsHost: string;
   readonly now: () => number;
 }): NodeWriter {

@@ -1,6 +1,6 @@
 /**
- * Tells the box's own storage service which uids were left, so that a new uid never brings an account more disk space: their uploads are refused,
- * and their data are deleted, except for the set that a live account left last. `picl-idp purge` deletes that one later.
+ * Reports replaced uids to the built-in storage service, so that an account cannot gain disk space by getting a new uid. Uploads to those uids are
+ * rejected and their data is deleted. A live account's most recently replaced data set is retained until `picl-idp purge` runs.
  */
 
 import { SYNC_SERVICE } from '../../assignments/services.ts';
@@ -12,7 +12,7 @@ import type { AccountLookup } from './accounts.ts';
 
 const EVERY_MS = 5000;
 const ROWS_AT_ONCE = 100;
-/** An entry is listed by the time at which its change began, so recent ones may appear out of order: they are read again. */
+/** Entries are ordered by when their write started, so recent entries can appear out of order and must be re-read. */
 const SETTLED_MS = 60_000;
 /** A command waits this long for its sweep, which then continues in the background. Webheads wait 1,700 ms for a command. */
 const WAIT_MS_MAX = 500;
@@ -20,7 +20,7 @@ const WAIT_MS_MAX = 500;
 const OUTAGE_MS = 30_000;
 
 export interface Sweeper {
-  /** Sweeps now. Never rejects: what fails is retried in the background. */
+  /** Sweeps now. Never rejects: failures are retried in the background. */
   sweep(): Promise<void>;
   /** Wraps a command, so that a sweep follows it. */
   after<Input, Outcome>(command: (input: Input) => Promise<Outcome>): (input: Input) => Promise<Outcome>;
@@ -30,9 +30,9 @@ export interface Sweeper {
 interface SweeperOptions {
   readonly store: Pick<AssignmentStore, 'leftData'>;
   readonly accountOf: AccountLookup;
-  /** Undefined where the storage nodes are not ours: then nothing is swept. */
+  /** Undefined with external storage nodes, which are not swept. */
   readonly storage: (() => Promise<StorageClient>) | undefined;
-  /** The address of the storage service as a node. */
+  /** The storage service's node URL. */
   readonly node: string | undefined;
   /** ms since the epoch */
   readonly now: () => number;
@@ -94,7 +94,7 @@ function createSweep({ store, accountOf, storage, node, now, signal }: SweepOpti
   let settled: string | undefined;
   /** The uids of later entries that are done. */
   const done = new Set<number>();
-  /** By user, the uid whose data stay until the purge. At most one for each user of the node. */
+  /** The uid whose data is retained until the purge, at most one per user. */
   const lastLeft = new Map<string, number>();
 
   const handle = async ({ email, uid, node: leftNode }: LeftData) => {

@@ -1,4 +1,4 @@
-/** Exchanges the data set that a user syncs with for one that a move of the server has kept. */
+/** Swaps a user's active Sync data set with one that was retained during a server migration. */
 
 import { keptUser, parseAccountUser } from '../../assignments/account-users.ts';
 import { RETIRED_GENERATION } from '../../assignments/decide-user.ts';
@@ -21,11 +21,11 @@ export async function switchUser(
   const [current, kept] = [await find(email), await find(keptAddress)];
   if (current?.generation === RETIRED_GENERATION) return { outcome: 'retired-user' };
   if (kept === undefined || !isLive(kept)) return { outcome: 'no-kept-data' };
-  // The next sign-in would replace such a set, and the purge delete it.
+  // The next sign-in would replace such a set, and the purge would delete it.
   if (hasOlderKeys(kept, account)) return { outcome: 'older-keys' };
-  // Password changes do not reach kept sets.
+  // Password changes are not applied to retained sets.
   await store.endOlderCredentials(keptAddress, { generation: account.generation });
-  // The exchange goes through the next free set, where the data are still found if it is interrupted.
+  // Swap through the next free slot, so that the data can still be found after an interruption.
   let free = set + 1;
   while ((await find(keptUser(email, free))) !== undefined) free += 1;
   await store.renameUsers(service, [

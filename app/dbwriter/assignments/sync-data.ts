@@ -1,4 +1,4 @@
-/** Finds what an account stores on the storage node that is a service of ours, for the commands that its owner gives. */
+/** Measures and deletes an account's data on the built-in Sync storage service. */
 
 import { thunderbirdUser } from '../../assignments/account-users.ts';
 import { SYNC_SERVICE } from '../../assignments/services.ts';
@@ -8,16 +8,19 @@ import type { StorageClient, StorageUser } from '../../syncstorage/client.ts';
 
 /** Each method throws StoreUnavailable. */
 export interface SyncData {
-  /** Bytes by collection; undefined when another node has some of the data. */
+  /** Returns bytes per collection, or undefined if any of the data is on an external storage node. */
   measure(uid: string): Promise<Readonly<Record<string, number>> | undefined>;
-  /** Deletes all. @returns false, with nothing deleted, when another node has some of the data */
+  /**
+   * Deletes all of the account's data. @returns false, without deleting anything, if any of it is on an external
+   * storage node
+   */
   delete(uid: string): Promise<boolean>;
 }
 
 interface SyncDataOptions {
   readonly reader: Pick<AssignmentReader, 'findUser'>;
   readonly storage: () => Promise<StorageClient>;
-  /** Services know an account as its uid at this host. */
+  /** The host in the `UID@HOST` address by which services identify an account. */
   readonly accountsHost: string;
 }
 
@@ -36,7 +39,7 @@ export function createSyncData({ reader, storage, accountsHost }: SyncDataOption
     try {
       return await call(await storage(), users);
     } catch (cause) {
-      throw new StoreUnavailable('the storage service does not answer', { cause });
+      throw new StoreUnavailable('the storage service did not respond', { cause });
     }
   };
   return {

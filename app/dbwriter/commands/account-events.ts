@@ -1,4 +1,4 @@
-/** The events that attached services get about an account, with the members that they expect. */
+/** Builds the account events that are published to attached services. */
 
 import type { AccountEvent, AccountRecord } from '../../storage/records.ts';
 
@@ -12,7 +12,7 @@ export function verifiedEvent(
   return { kind: 'verified', uid, at, details: { email, locale } };
 }
 
-/** The event of a verified e-mail address; none if it was verified before. */
+/** Returns a `verified` event, unless the account was already verified. */
 export function provenEvents(
   account: Pick<AccountRecord, 'uid' | 'email' | 'locale' | 'verified'>,
   at: number,
@@ -20,7 +20,7 @@ export function provenEvents(
   return account.verified ? [] : [verifiedEvent(account, at)];
 }
 
-/** The event of a login, for services that are notified of logins; otherwise none. */
+/** Returns a `login` event if the service subscribes to logins. */
 export function loginEvents(
   { uid, email }: Pick<AccountRecord, 'uid' | 'email'>,
   {

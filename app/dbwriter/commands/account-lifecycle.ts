@@ -23,7 +23,7 @@ import { openSession } from './new-tokens.ts';
 
 const KEY_BYTES = 32;
 const UID_BYTES = 16;
-/** How much the clocks of two regions may differ: the second of two simultaneous sign-ups does not replace the first. */
+/** Allowed clock skew between regions, so that the second of two concurrent sign-ups does not replace the first. */
 const CLOCKS_DIFFER_MS_MAX = 1000;
 
 export function createAccountLifecycle(
@@ -86,9 +86,10 @@ export function createAccountLifecycle(
 }
 
 /**
- * Creates the account of an address. Undefined: another account has the address.
- * Other regions are not asked first about an address with one spelling, since its claim is decided in all of them. Only when the claim is
- * refused are they asked who has the address: it may be an unverified account that is unknown in this region.
+ * Creates an account for the email address. Returns undefined if another account owns it.
+ * For an address with a single encoding there is no cross-region read first, because the claim is a global conditional
+ * write. If the claim fails, the owner is read from all regions: it may be a replaceable unverified account that has
+ * not replicated here yet.
  */
 async function claimAddress(context: CommandContext, input: CommandInput<'createAccount'>) {
   const { store, now } = context;
@@ -152,14 +153,14 @@ function newAccount(
   const { email, password, preVerified, request } = input;
   const uid = newUid(random(UID_BYTES));
   const createdAt = now();
-  // Higher than the generation of the replaced account, also when the clock of its creator was ahead of ours.
+  // Must exceed the replaced account's generation, even if that account was created on a host whose clock was ahead.
   const generation = replaced === undefined ? createdAt : nextGeneration(createdAt, replaced.generation);
   const verifyHash = Buffer.from(password.verifyHash, 'hex');
   const secrets = { kA: random(KEY_BYTES), wrapWrapKb: random(KEY_BYTES), verifyHash };
   const { code, sealed } = makeCode(`email-code:${uid}`, context);
   const account = {
     uid,
-    // The new account gets the key of the replaced one: two simultaneous sign-ups compete for the same key.
+    // Reuse the replaced account's key, so that two concurrent sign-ups contend for the same row.
     normalizedEmail: replaced?.normalizedEmail ?? normalizeEmail(email),
     email,
     verified: preVerified,
@@ -177,7 +178,7 @@ function newAccount(
   return { account, secrets, code };
 }
 
-/** 16 random bytes as a UUID of version 4, in hex without dashes. @see RFC 9562, 5.4 */
+/** Formats 16 random bytes as a version 4 UUID, in hex without dashes. @see RFC 9562, 5.4 */
 function newUid(bytes: Buffer): string {
   bytes.writeUInt8((bytes.readUInt8(6) & 0x0f) | 0x40, 6);
   bytes.writeUInt8((bytes.readUInt8(8) & 0x3f) | 0x80, 8);

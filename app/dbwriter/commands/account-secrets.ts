@@ -1,4 +1,4 @@
-/** The sealed parts of an account: opening them, sealing them, and checking a password against them. */
+/** Encrypts and decrypts account secrets and emailed codes, and verifies passwords against those secrets. */
 
 import { timingSafeEqual } from 'node:crypto';
 import type { Hex } from '../../accounts/hex.ts';
@@ -17,9 +17,9 @@ import { type CommandContext, CommandRefused, tryPostMail } from './context.ts';
 import { rememberSpelling, spellingToTry } from './spellings.ts';
 
 export interface AccountSecrets {
-  /** 32 bytes; lasts as long as the account. */
+  /** 32 bytes. Never changes. */
   readonly kA: Buffer;
-  /** 32 bytes; wrapKb XOR the key of the stretched password. */
+  /** 32 bytes: wrapKb XOR the wrapping key derived from the password hash. */
   readonly wrapWrapKb: Buffer;
   /** 32 bytes */
   readonly verifyHash: Buffer;
@@ -28,7 +28,10 @@ export interface AccountSecrets {
 type SealingParts = { readonly keyring: SealingKeyring; readonly random: RandomBytes };
 type SecretsVersion = { readonly uid: Hex; readonly generation: number };
 
-/** Seals an account's secrets for one generation of it: an old verifier that is put back does not open. */
+/**
+ * Encrypts an account's secrets, bound to its uid and generation. An old verifier copied back into the row fails to
+ * decrypt.
+ */
 export function sealSecrets(
   { kA, wrapWrapKb, verifyHash }: AccountSecrets,
   purpose: SecretsVersion,
@@ -51,13 +54,13 @@ function secretsContext({ uid, generation }: SecretsVersion): string {
   return `secrets:${uid}:${generation}`;
 }
 
-/** Length of a mailed code, in bytes. */
+/** The length of an emailed code. */
 export const CODE_BYTES = 16;
 
-/** The purpose of a mailed code: a code that was sealed for one purpose does not open for another. */
+/** The encryption context of an emailed code, which prevents its use for another purpose. */
 type CodePurpose = `email-code:${Hex}` | `unlock-code:${Hex}`;
 
-/** Makes a code to be mailed. `code` goes into the mail, `sealed` into the store. */
+/** Generates a code. `code` is emailed to the user, and its encrypted form `sealed` is stored. */
 export function makeCode(purpose: CodePurpose, { keyring, random }: SealingParts): { code: Hex; sealed: string } {
   const code = random(CODE_BYTES);
   return { code: code.toString('hex'), sealed: sealWithKeyring(code, { keyring, random, context: purpose }) };
@@ -68,14 +71,14 @@ export function openCode(sealed: string, purpose: CodePurpose, keyring: SealingK
   return openWithKeyring(sealed, { keyring, context: purpose }).toString('hex');
 }
 
-/** Whether two hex texts are the same, in constant time. */
+/** Compares two hex strings in constant time. */
 export function sameCode(left: Hex, right: Hex): boolean {
   const leftBytes = Buffer.from(left, 'hex');
   const rightBytes = Buffer.from(right, 'hex');
   return leftBytes.length === rightBytes.length && timingSafeEqual(leftBytes, rightBytes);
 }
 
-/** The salt and the version that an account's password is stretched with. */
+/** The salt and hashing scheme of an account's password. */
 type Stretching = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
 
 type PasswordChecked =
@@ -84,8 +87,8 @@ type PasswordChecked =
   | ({ readonly outcome: 'password-moved' } & Stretching);
 
 /**
- * Checks a stretched password against an account.
- * `password-moved`: the salt or version has changed since the password was stretched; the outcome has the new ones.
+ * Verifies a password hash against an account.
+ * Returns `password-moved` with the current salt and version if either has changed since the hash was computed.
  */
 export function checkPassword(
   account: SealedAccountRecord,
@@ -93,7 +96,8 @@ export function checkPassword(
   keyring: SealingKeyring,
 ): PasswordChecked {
   const { authSalt, verifierVersion } = account;
-  // The verifier of a dead password is still sealed with the keys, and a caller may name any salt beside it.
+  // After a forced reset the old verifier is still stored with the keys. Never compare it, because the caller can send
+  // any salt.
   const isDead = authSalt === FORCED_RESET_SALT;
   if (isDead || password.authSalt !== authSalt || password.verifierVersion !== verifierVersion) {
     return { outcome: 'password-moved', authSalt, verifierVersion };
@@ -105,7 +109,7 @@ export function checkPassword(
 
 type PasswordEvidence = {
   readonly uid: Hex;
-  /** The normalized address: the key of the account. */
+  /** The normalized address, which is the account's primary key. */
   readonly email: string;
   readonly typedEmail?: string | undefined;
   readonly password: StretchedPassword;
@@ -119,9 +123,9 @@ type PasswordProven =
   | ({ readonly outcome: 'password-moved' } & Stretching);
 
 /**
- * Finds the account that a client claims to know the password of, and checks the password. A wrong one is counted, and too many lock the
- * account; a locked account is refused before anything is compared.
- * @throws StoreUnavailable when other regions must confirm the outcome and do not answer.
+ * Looks up the account and verifies the password. Failures are counted, and too many lock the account. A locked account
+ * is rejected before the comparison.
+ * @throws StoreUnavailable if the result needs a cross-region read and another region does not respond.
  */
 export function provePassword(
   context: CommandContext,
@@ -137,13 +141,14 @@ async function checkPasswordEverywhere(context: CommandContext, evidence: Passwo
   const { uid, email, request } = evidence;
   const local = await store.sealedAccountByEmail(email, request);
   const seen = await checkAgainstAccount(context, local, evidence);
-  // The store has confirmed that there is no row; and a lock that was lifted is soon lifted in every region.
+  // No cross-region read is needed: the store has already confirmed a missing row, and an unlock replicates quickly.
   if (local === undefined || seen.outcome === 'right' || seen.outcome === 'locked') return seen;
-  // An outdated region may have an older row, of an older password or of another account.
+  // The local row may be stale, holding a previous password or a previous account.
   const account = await store
     .confirmedAccount({ uid, normalizedEmail: email }, request)
     .catch(async (error: unknown) => {
-      // Counted although it may be right: otherwise an attacker who keeps regions from answering could guess without a limit.
+      // Count the unconfirmed failure. Otherwise an attacker who makes cross-region reads fail could guess without
+      // limit.
       if (seen.outcome === 'wrong-password')
         await limits.recordFailure({ clientAddress: request.clientAddress, email: local.email });
       throw error;
@@ -159,7 +164,10 @@ async function checkPasswordEverywhere(context: CommandContext, evidence: Passwo
   return confirmed;
 }
 
-/** The account of a token, with its sealed secrets. When this region's row is older than the account given, all regions are asked. */
+/**
+ * Reads an account with its encrypted secrets. Falls back to a cross-region read if the local row is older than
+ * `account`.
+ */
 export async function sealedAccount(
   { store }: Pick<CommandContext, 'store'>,
   account: AccountRecord,
@@ -217,7 +225,7 @@ async function resealWhenOld(
   await store.resealSecrets(account, { seen: account.sealedSecrets, sealedSecrets });
 }
 
-/** Refuses the verifier that only test suites use. */
+/** Rejects the test-only verifier version 0 outside development. */
 export function refuseWeakVerifier({ development }: CommandContext, { verifierVersion }: StretchedPassword): void {
   if (verifierVersion === 0 && !development)
     throw new CommandRefused('password.verifierVersion: 0 is for development only');

@@ -1,4 +1,4 @@
-/** The dependencies of every command of the dbwriter. */
+/** The dependencies and helpers shared by all dbwriter commands. */
 
 import type { RandomBytes, SealingKeyring } from '../../accounts/sealing.ts';
 import type { Mail } from '../../mail/mail.ts';
@@ -13,11 +13,11 @@ export interface CommandContext {
   readonly keyring: SealingKeyring;
   readonly limits: Limits;
   readonly postMail: PostMail;
-  /** Undefined where no storage node is a service of ours. */
+  /** Undefined unless the built-in Sync storage service is in use. */
   readonly syncData?: SyncData | undefined;
-  /** The public URL of the webheads: its host and port are under the MAC of every client's request. */
+  /** The webheads' public URL. The MAC of each client request covers its host and port. */
   readonly publicUrl: string;
-  /** Accepts requests for test suites only: accounts that are created verified, back-dated sessions, the lock command, verifier 0. */
+  /** Enables test-only features: pre-verified accounts, backdated sessions, the lock command and verifier version 0. */
   readonly development: boolean;
   readonly sessionIdleMs: number;
   readonly now: () => number;
@@ -25,19 +25,19 @@ export interface CommandContext {
   readonly log: Log;
 }
 
-/** An input that no webhead of ours sends in this environment; answered 400, since waiting will not help. */
+/** Input that a webhead should never send in this environment. Returned as 400, because a retry cannot succeed. */
 export class CommandRefused extends Error {
   override readonly name = 'CommandRefused';
   readonly statusCode = 400;
 }
 
-/** Puts a mail into the queue. @returns false when the queue does not take it; the change that it is about stays. */
+/** Queues an email. @returns false if that fails. The change that triggered the email is not rolled back. */
 export async function tryPostMail({ postMail, log }: CommandContext, mail: Mail, owner: MailOwner): Promise<boolean> {
   try {
     await postMail(mail, owner);
     return true;
   } catch (error) {
-    log.error({ err: error, mail: mail.kind }, 'a mail could not be queued');
+    log.error({ err: error, mail: mail.kind }, 'failed to queue email');
     return false;
   }
 }

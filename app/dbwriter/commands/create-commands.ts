@@ -1,4 +1,4 @@
-/** Makes the commands of the dbwriter, for all tables. The files beside this one implement them. */
+/** Assembles the dbwriter's account commands from the modules in this directory. */
 
 import type { AccountWriter } from '../../storage/commands/table.ts';
 import { createAccountLifecycle } from './account-lifecycle.ts';
@@ -12,7 +12,9 @@ import { createPasswordSet } from './password-set.ts';
 import { createSessions } from './sessions.ts';
 import { createSyncDataCommands } from './sync-data.ts';
 
-/** Makes every command over a store. They throw StoreUnavailable, and CommandRefused for what this environment forbids. */
+/**
+ * Creates all account commands. They throw StoreUnavailable, or CommandRefused for input that this environment forbids.
+ */
 export function createCommands(context: CommandContext): AccountWriter {
   const { limits } = context;
   return {

@@ -1,4 +1,4 @@
-/** Bounds an account's sessions and refresh tokens, so that all of them fit into its list. A new one is never refused: it replaces an old one. */
+/** Limits an account's sessions and refresh tokens so that all can be listed. A new credential is never rejected: it evicts an old one. */
 
 import { holderOf, holdersOf } from '../../oauth/holders.ts';
 import { liveCredential } from '../../storage/live-tokens.ts';
@@ -12,12 +12,12 @@ const PER_SIGN_IN_MAX = 100;
 /** Expired credentials that one request removes from the list. */
 const EXPIRED_PER_REQUEST_MAX = 16;
 
-/** Makes room for the session of a sign-in with the password. A failure is only logged: it must not keep the owner out. */
+/** Evicts credentials before a password sign-in. A failure is only logged, because it must not lock the user out. */
 export async function makeRoomForSignIn(context: CommandContext, account: AccountRecord): Promise<void> {
   try {
     if ((await context.store.countSessions(account)) < CREDENTIALS_MAX) return;
     const live = await liveCredentials(context, account);
-    // One more than is added, so that an account above the limit returns to it without losing many sessions at once.
+    // Evict one more than is added, so that an account above the limit returns to it without losing many sessions at once.
     await evict(
       context,
       account,
@@ -35,7 +35,7 @@ interface Grant {
   readonly count: number;
 }
 
-/** Makes room for credentials that a session issues: first among those of its own sign-in, and only in a full account among the others. */
+/** Evicts credentials before a session issues new ones: first from the same sign-in, and from others only if the account is full. */
 export async function makeRoomForGrant(
   context: CommandContext,
   account: AccountRecord,
@@ -71,7 +71,7 @@ async function liveCredentials(context: CommandContext, account: AccountRecord):
 
 const byLastUse = (a: SessionRecord, b: SessionRecord) => a.lastAccessAt - b.lastAccessAt;
 
-/** In the order of eviction. Never the credential of a device, and last the other credentials of a client that has one. */
+/** Eviction candidates in order. A device's credential is never evicted, and that client's other credentials go last. */
 function accountVictims(live: readonly SessionRecord[]): readonly SessionRecord[] {
   const withDevice = new Set(live.filter(({ deviceId }) => deviceId !== null).map(holderOf));
   const rank = (one: SessionRecord) => Number(withDevice.has(holderOf(one)));

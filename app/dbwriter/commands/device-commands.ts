@@ -1,10 +1,10 @@
-/** Commands by which devices of one account send each other messages. */
+/** Commands that queue and deliver messages between the devices of an account. */
 
 import type { AccountWriter } from '../../storage/commands/table.ts';
 import type { CommandContext } from './context.ts';
 import { proveSession } from './proofs.ts';
 
-/** Size of the messages in one answer, as JSON: callers accept a mebibyte. */
+/** The maximum JSON size of the messages in one response. Callers accept up to 1 MiB. */
 const GIVEN_BYTES_MAX = 900_000;
 
 export function createDeviceCommands(
@@ -36,7 +36,7 @@ export function createDeviceCommands(
       const { deviceId: id, uid } = proven.token;
       if (id === null) return { outcome: 'taken', commands: [], areAll: true };
       const waiting = await store.deviceCommands({ uid, id });
-      // An index below `from` means that the device has seen the message, but only if it was delivered: a message may arrive here late.
+      // `from` acknowledges lower indexes only if they were delivered, because a message may reach this region late.
       const isSeen = ({ index, givenAt }: (typeof waiting)[number]) => index < from && givenAt !== null;
       const due = waiting.filter((command) => !isSeen(command));
       const wanted = due.slice(0, limit);
@@ -58,7 +58,7 @@ export function createDeviceCommands(
   };
 }
 
-/** How many messages, from the first on, fit into so many bytes of JSON; at least one. */
+/** Counts the leading messages that fit into `bytesMax` bytes of JSON. The first is always included. */
 function countWithin(commands: readonly object[], bytesMax: number): number {
   let bytes = 0;
   const beyond = commands.findIndex((command, index) => {

@@ -1,4 +1,4 @@
-/** Commands on devices. */
+/** Commands that register, update and remove devices. */
 
 import { holderOf, holdersOf } from '../../oauth/holders.ts';
 import type { AccountWriter, CommandOutcome } from '../../storage/commands/table.ts';
@@ -28,21 +28,27 @@ export function createDevices(context: CommandContext): Pick<AccountWriter, 'put
   };
 }
 
-/** Removes a device and signs out its holder. A caller that removes a further device of its own holder stays signed in. */
+/**
+ * Removes a device and signs out its holder (the client that owns it). A caller that removes one of its own extra
+ * devices stays signed in.
+ */
 async function destroyDevice(context: CommandContext, caller: LiveToken<SessionRecord>, id: string) {
   const { token, account } = caller;
   const target = await credentialOfDevice(context, account, id);
   const kill = () => context.store.killDevice({ uid: account.uid, id }, { deadAt: context.now() });
   const hasOtherDevice = token.deviceId !== null && token.deviceId !== id;
   if (target === undefined || (hasOtherDevice && holderOf(target) === holderOf(token))) return kill();
-  // The holder's other credentials go first: once the device is gone, a retry after a failure cannot find them.
+  // Revoke the holder's other credentials first. Once the device is deleted, a retry could not find them.
   await revokeRelated(context, caller, target);
   const outcome = await kill();
   await signOut(context, caller, target);
   return outcome;
 }
 
-/** Whether the device belongs to a holder that the caller descends from. Moved to the caller, its removal would no longer sign that holder out. */
+/**
+ * Whether the device belongs to a holder that the caller descends from. If the caller took the device over, removing it
+ * would no longer sign that holder out.
+ */
 async function isOfAncestor(
   context: CommandContext,
   { token, account }: LiveToken<SessionRecord>,
@@ -86,7 +92,7 @@ async function putDevice(
   return registered.outcome === 'registered' ? { outcome: 'registered', id: fresh.id, createdAt } : registered;
 }
 
-/** The members that were given, with empty push values as null. */
+/** Drops undefined fields and converts empty push fields to null. */
 function cleared<Given extends Record<string, string | undefined>>(
   device: Given,
 ): { [Name in keyof Given]: Given[Name] } {
@@ -96,7 +102,10 @@ function cleared<Given extends Record<string, string | undefined>>(
   return Object.fromEntries(entries);
 }
 
-/** Registers or updates the device that came with a sign-up or a login. A failure is only logged: the session is valid without a device. */
+/**
+ * Registers or updates the device sent with a sign-up or login. Failures are only logged, because the session is valid
+ * without a device.
+ */
 export async function tryPutDevice(
   context: CommandContext,
   { device, ...owner }: DeviceOnSession & { device: DeviceDescription | undefined },
@@ -105,9 +114,9 @@ export async function tryPutDevice(
   try {
     const put = await putDevice(context, { ...owner, device });
     if (put.outcome === 'registered' || put.outcome === 'updated') return put.id;
-    context.log.warn({ outcome: put.outcome, uid: owner.uid }, 'the device of a new session was not stored');
+    context.log.warn({ outcome: put.outcome, uid: owner.uid }, 'failed to store the device of a new session');
   } catch (error) {
-    context.log.warn({ err: error, uid: owner.uid }, 'the device of a new session was not stored');
+    context.log.warn({ err: error, uid: owner.uid }, 'failed to store the device of a new session');
   }
   return undefined;
 }

@@ -1,4 +1,4 @@
-/** Commands by which an owner proves the e-mail address, or unlocks the account. */
+/** Commands that verify an email address and that lock or unlock an account. */
 
 import { isContested } from '../../accounts/sign-up-marks.ts';
 import type { AccountWriter } from '../../storage/commands/table.ts';
@@ -27,7 +27,10 @@ export function createEmailVerification(context: CommandContext): VerificationCo
       ? undefined
       : openCode(sealedUnlockCode, `unlock-code:${uid}`, keyring);
 
-  /** Finds a locked account. When this region's row has no lock, or another code, all regions are asked: the row may be outdated. */
+  /**
+   * Finds a locked account. If the local row is unlocked or has a different code, it may be stale, so it is re-read
+   * from all regions.
+   */
   const findLocked = async (
     uid: string,
     requester: Requester,

@@ -17,7 +17,7 @@ const PASSWORD_CHANGE = 'password-change';
 
 /**
  * The device that the holder of a session has registered with a refresh token. Must be read before the password is set.
- * Firefox on a computer registers with the session itself, and does so again after the change.
+ * Desktop Firefox registers with the session itself, and does so again after the change.
  */
 export async function deviceToInherit(
   { store, now, sessionIdleMs }: CommandContext,
@@ -34,7 +34,7 @@ export async function deviceToInherit(
   return first.session.clientId !== null || first.session.origin === PASSWORD_CHANGE ? first.device : undefined;
 }
 
-/** Opens the session that follows a password change. A failure to register the device is only logged: the password is set by now. */
+/** Creates the session that follows a password change. A failure to register the device is only logged: the password is set by now. */
 export async function openSessionWithDevice(
   context: CommandContext,
   device: DeviceRecord | undefined,

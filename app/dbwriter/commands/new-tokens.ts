@@ -1,4 +1,4 @@
-/** Makes tokens: the client gets the token, and the store a record of it. */
+/** Issues tokens. The token is returned to the client, and a record derived from it is stored. */
 
 import type { Hex } from '../../accounts/hex.ts';
 import { makeKeyBundle, xorBytes } from '../../accounts/key-bundle.ts';
@@ -19,20 +19,20 @@ import type { CommandContext } from './context.ts';
 
 type TokenOwner = Pick<AccountRecord, 'uid' | 'generation' | 'normalizedEmail'>;
 
-/** What issued a credential. */
+/** Identifies the session or authorization code that a credential was issued from. */
 type Provenance = Pick<SessionRecord, 'lineage' | 'origin'>;
 
 interface NewSessionOptions extends Provenance {
   readonly account: TokenOwner;
   readonly request: RequestContext;
   readonly events: readonly AccountEvent[];
-  /** Set when the client requested keys: the contents of the key bundle. */
+  /** The contents of the key bundle, if the client requested keys. */
   readonly keys?: { readonly secrets: AccountSecrets; readonly wrapwrapKey: Hex } | undefined;
-  /** ms: when the password was entered, if that was not now. */
+  /** When the password was entered, in ms. Defaults to now. */
   readonly createdAt?: number | undefined;
 }
 
-/** Opens a session, with a key fetch token if one was requested. The tokens themselves are never stored. */
+/** Creates a session, plus a key fetch token if requested. The tokens themselves are never stored. */
 export async function openSession(
   context: CommandContext,
   { account, request, events, keys, createdAt, lineage, origin }: NewSessionOptions,
@@ -61,14 +61,14 @@ interface NewRefreshTokenOptions extends Provenance {
   readonly token?: Hex | undefined;
 }
 
-/** Stores a refresh token. */
+/** Creates and stores a refresh token. */
 export async function openRefreshToken(
   context: CommandContext,
   account: TokenOwner,
   { request, token: given, ...client }: NewRefreshTokenOptions,
 ): Promise<{ readonly token: Hex; readonly storedId: Hex }> {
   const { token, tokenId } = makeToken(context, 'refreshToken', given);
-  // A random key that is never given out: older releases read a refresh token as a session, whose key nobody may know.
+  // Older releases read a refresh token row as a session, so give it a random Hawk key that is never disclosed.
   const sealedHawkKey = sealHawkKey(context.random(TOKEN_BYTES), tokenId);
   const holder = { storedId: storedTokenId(tokenId), sealedHawkKey, createdAt: context.now(), ...client };
   await storeCredential(context, account, { holder, request, events: [] });
@@ -89,14 +89,14 @@ async function storeCredential(
   await store.createSession({ ...holder, ...born }, { normalizedEmail, events });
 }
 
-/** Stores an OAuth client's code with its grant. @returns the code, hex */
+/** Creates an OAuth authorization code for a grant. @returns the code in hex */
 export function openAuthorizationCode(context: TokenMaker, account: TokenOwner, grant: StoredGrant): Promise<Hex> {
   return openOneTimeToken(context, account, { kind: 'authorizationCode', payload: JSON.stringify(grant) });
 }
 
 type TokenMaker = Pick<CommandContext, 'store' | 'now' | 'random'>;
 
-/** Stores a key fetch token whose bundle only the token itself opens. @returns the token, hex */
+/** Creates a key fetch token and a key bundle that only this token can decrypt. @returns the token in hex */
 export async function openKeyFetch(
   context: TokenMaker,
   account: TokenOwner,
@@ -112,7 +112,7 @@ export async function openKeyFetch(
   return token;
 }
 
-/** Stores a token that allows one password set. @returns the token, hex */
+/** Creates a token that authorizes one password change or reset. @returns the token in hex */
 export function openPasswordSet(
   context: TokenMaker,
   account: TokenOwner,
@@ -135,9 +135,9 @@ async function openOneTimeToken(
 }
 
 /**
- * Stores a token whose code is mailed. Token and code are both sealed into its row, since the link of a
- * mail that is sent again needs the token too. The row also has the address as it was typed: the owner most likely types it so again.
- * @returns both, hex
+ * Creates a password forgot token and its emailed code. Both are stored encrypted, because a resent link needs both.
+ * The address is also stored as typed, since the user will probably type it the same way again.
+ * @returns the token and code in hex
  */
 export async function openForgotten(
   context: CommandContext,
@@ -161,7 +161,10 @@ export async function openForgotten(
   return { token, code, createdAt: record.createdAt };
 }
 
-/** The token and the code, hex, and the address as it was typed, as {@link openForgotten} stored them. @throws SealBroken */
+/**
+ * Decrypts the token and code that {@link openForgotten} stored, and returns them in hex with the typed address.
+ * @throws SealBroken
+ */
 export function openForgottenPayload(
   { payload, storedId }: OneTimeTokenRecord,
   keyring: SealingKeyring,
@@ -171,7 +174,7 @@ export function openForgottenPayload(
   return {
     token: bytes.toString('hex', 0, TOKEN_BYTES),
     code: bytes.toString('hex', TOKEN_BYTES),
-    // Older releases write no address, and ignore it.
+    // Older releases neither write nor read the address.
     typedEmail: Buffer.from(typed, 'hex').toString() || null,
   };
 }

@@ -1,4 +1,4 @@
-/** Commands on authorization codes and refresh tokens. */
+/** Commands that issue, redeem and revoke OAuth authorization codes and refresh tokens. */
 
 import { storedBearerId } from '../../accounts/tokens.ts';
 import {
@@ -102,7 +102,8 @@ async function redeemCode(
   const grant = parseStoredGrant(found.token.payload);
   const refusal = refusalOfRedemption(grant, redeemer);
   if (found.token.deadAt !== null) {
-    // Only with the right verifier: a code from a browser's history must not be enough to sign its client out.
+    // Reusing a code revokes its tokens, but only with the correct verifier. A code found in browser history must not
+    // be enough to sign a client out.
     if (refusal === undefined) await revokeIssuedFor(context, found.token, origin);
     return { outcome: 'unknown-code' };
   }
@@ -120,7 +121,8 @@ async function redeemCode(
   });
   const issued = [refresh, opened].filter((one) => one !== undefined);
   if (!(await confirmIssuer(context, { issuer, issued, request }))) return { outcome: 'unknown-code' };
-  // The code is spent last, so that the loser of two concurrent redemptions finds the winner's credentials.
+  // Consume the code last, so that the loser of two concurrent redemptions can find and revoke the winner's
+  // credentials.
   if (!(await store.takeOneTimeToken(kind, origin, { deadAt: now() }))) {
     await revoke(context, issued);
     await revokeIssuedFor(context, account, origin);
@@ -136,7 +138,7 @@ async function redeemCode(
 interface CodeIssue {
   readonly grant: StoredGrant;
   readonly issuer: SessionRecord;
-  /** The refresh token, if it must be a certain one. */
+  /** The refresh token to issue, or undefined for a random one. */
   readonly token: string | undefined;
   readonly shared: { readonly request: RequestContext; readonly origin: string; readonly lineage: string };
 }
@@ -164,7 +166,10 @@ interface Issue {
   readonly request: Requester;
 }
 
-/** Whether the issuing session is still valid now that its credentials are stored. If not, revokes them: its sign-out may have missed them. */
+/**
+ * Rechecks the issuing session after the new credentials are stored. If it was signed out meanwhile, revokes them,
+ * because the sign-out may have missed them.
+ */
 async function confirmIssuer(context: CommandContext, { issuer, issued, request }: Issue): Promise<boolean> {
   if (issued.length === 0) return true;
   const found = await context.store.sessionWithAccount(issuer.storedId, request);

@@ -1,4 +1,4 @@
-/** Commands for owners who forgot the password: a code by mail, and a token that allows a reset. */
+/** Commands for the forgot-password flow: email a code, then exchange it for an account reset token. */
 
 import type { Hex } from '../../accounts/hex.ts';
 import { FORGOT_CODE_TRIES, TOKEN_LIFETIME_MS, ttlSeconds } from '../../accounts/lifetimes.ts';
@@ -15,7 +15,10 @@ import { openForgotten, openForgottenPayload, openPasswordSet } from './new-toke
 import { proveOneTimeToken } from './proofs.ts';
 
 const KIND = 'passwordForgotToken';
-/** An older link is not resent but replaced. Otherwise an attacker could use up the owner's emails with links that are about to expire. */
+/**
+ * An older link is replaced instead of resent. Otherwise an attacker could exhaust the user's email quota with links
+ * that are about to expire.
+ */
 const RESEND_AGE_MS_MAX = TOKEN_LIFETIME_MS[KIND] / 2;
 
 type MailAsked = Pick<CommandInput<'sendForgotCode'>, 'mail' | 'request'>;
@@ -24,7 +27,7 @@ type ForgotCommands = Pick<AccountWriter, 'sendForgotCode' | 'resendForgotCode' 
 export function createPasswordForgot(context: CommandContext): ForgotCommands {
   const { store, keyring, now } = context;
 
-  /** @returns false when the queue does not take the mail */
+  /** @returns false if the email could not be queued */
   const mailCode = (
     account: AccountRecord,
     { token, code, createdAt, mail, request }: { token: Hex; code: Hex; createdAt: number } & MailAsked,
@@ -34,7 +37,10 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
     return tryPostMail(context, reset, { account, goodUntil: createdAt + TOKEN_LIFETIME_MS[KIND] });
   };
 
-  /** A contested account is verified only by the reset itself: until then it may have an attacker's password. @returns false if the account is gone */
+  /**
+   * Skips a contested account, which may have an attacker's password until the reset itself verifies it. @returns false
+   * if the account no longer exists
+   */
   const verifyAndUnlock = async (account: AccountRecord, requester: Requester): Promise<boolean> => {
     const sealed = await sealedAccount(context, account, requester);
     if (sealed === undefined) return false;
@@ -80,7 +86,8 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
         if (spent === undefined) return { outcome: 'invalid-token' };
         return { outcome: 'wrong-code', tries: spent.triesLeft, ttlSeconds: ttlSeconds(KIND, token, deadAt) };
       }
-      // The token is spent last: while regions are cut off, no account can be unlocked, and the owner needs the token for the next try.
+      // Consume the token last. Unlocking fails during a partition between regions, and the user then needs the token
+      // to retry.
       if (!(await verifyAndUnlock(account, request))) return { outcome: 'invalid-token' };
       if (!(await store.takeOneTimeToken(KIND, token.storedId, { deadAt }))) return { outcome: 'invalid-token' };
       const accountResetToken = await openPasswordSet(context, account, {

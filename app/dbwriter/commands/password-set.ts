@@ -1,4 +1,4 @@
-/** Commands that set a password: a change with the old one, or a reset by mail. */
+/** Commands that set a password, either by a change (with the old password) or by a reset (by email). */
 
 import { nextGeneration } from '../../accounts/generation.ts';
 import { xorBytes } from '../../accounts/key-bundle.ts';
@@ -49,7 +49,7 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
       const device = await deviceToInherit(context, proven.account, input);
       const set = await setPassword(context, proven, { kind: 'passwordChange', input, wrapWrapKb, device });
       if (set === undefined) return { outcome: 'invalid-token' };
-      // Anybody can create an unverified account, and could flood the mailbox by changing its password.
+      // Skip unverified accounts: anyone can create one and could flood the mailbox by changing its password.
       if (set.account.verified) await notifyOwner(context, 'password-changed', set.account, input);
       return set.ended;
     },
@@ -80,8 +80,8 @@ interface PasswordSet {
 }
 
 /**
- * Sets the password in one step, if the account still has the token's generation. So a token sets at most one password
- * however often it is used at once, and a writer that dies before the step has spent nothing.
+ * Sets the password with one write, conditional on the account still having the token's generation. A token therefore
+ * sets at most one password under concurrent use, and stays usable if the dbwriter crashes before the write.
  */
 async function setPassword(
   context: CommandContext,
@@ -109,7 +109,7 @@ async function setPassword(
   };
   const { keysChangedAt, verifierVersion, authSalt, sealedSecrets } = account;
   const said = spellingOf(before, input);
-  // Without the typed address, it is most likely the same as when the mail was requested.
+  // If the client sent no address, assume the spelling that was used to request the reset email.
   const spelled =
     said === undefined ? { spelling: token.payload ?? undefined } : { spelling: said, spellingGeneration: generation };
   const set = await store.setPassword(before, {
@@ -122,7 +122,10 @@ async function setPassword(
   return after && { account: after, ended: await endPasswordSet(context, { account: after, secrets, input, device }) };
 }
 
-/** Verifies a contested account, now that the owner of the mailbox has set its password. Undefined: it was replaced meanwhile. */
+/**
+ * Verifies a contested account once the mailbox owner has set its password. Returns undefined if the account was
+ * replaced meanwhile.
+ */
 async function verifyAfterReset(
   { store, now }: CommandContext,
   account: AccountRecord,

@@ -1,4 +1,7 @@
-/** A client's own request as evidence: a service that relays a signed request can act for that client by that request alone. */
+/**
+ * Authenticates commands with the client's original signed request (the "proof"). A service can act for a client only
+ * by forwarding such a request.
+ */
 
 import { openHawkKey, SealBroken, storedTokenId } from '../../accounts/sealing.ts';
 import { refreshTokenInHeader } from '../../accounts/tokens.ts';
@@ -24,13 +27,13 @@ const HAWK_ID = /^[0-9a-f]{64}$/;
 interface ProvenRoute {
   readonly method: 'GET' | 'POST';
   readonly path: string;
-  /** The same route under another name. */
+  /** An alternative path for the same route. */
   readonly alias?: string;
-  /** The route also accepts a refresh token as evidence. */
+  /** The route also accepts a refresh token. */
   readonly takesRefreshToken?: true;
 }
 
-/** The routes whose requests prove each command. A request signed for another route is no evidence. */
+/** The route that authorizes each command. A request signed for any other route is rejected. */
 const PROVEN_ROUTES = {
   verifyEmail: { method: 'POST', path: '/v1/recovery_email/verify_code' },
   resendVerifyCode: { method: 'POST', path: '/v1/recovery_email/resend_code' },
@@ -52,16 +55,17 @@ const PROVEN_ROUTES = {
 } as const satisfies Partial<Record<CommandName, ProvenRoute>>;
 type ProvenCommand = keyof typeof PROVEN_ROUTES;
 
-/** A client's signed request, and the address that it came from. */
+/** A client's signed request and its source IP address. */
 interface SignedRequest {
   readonly proof: HawkProof;
   readonly request: Requester;
 }
 
 /**
- * The live session that signed a request.
- * @param command the command that the request must prove; `touchSession` is proven by a request of any route.
- * @returns undefined when the proof is malformed, wrong, for another route, or its session is not alive.
+ * Returns the valid session that signed a request.
+ * @param command the command to authorize. `touchSession` accepts a request for any route.
+ * @returns undefined if the signature is malformed, invalid or for another route, or if the session is expired or
+ * revoked.
  */
 export async function proveSession(
   context: CommandContext,
@@ -94,7 +98,7 @@ function isProvenRoute(
   return isPath && proof.method === route.method && (!isRefreshToken || route.takesRefreshToken === true);
 }
 
-/** The live one-time token that signed a request; undefined as with {@link proveSession}. */
+/** Like {@link proveSession}, for one-time tokens. */
 export async function proveOneTimeToken(
   context: CommandContext,
   command: ProvenCommand,

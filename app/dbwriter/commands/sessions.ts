@@ -1,4 +1,4 @@
-/** Commands on sessions, and the one-time fetch of keys. */
+/** Commands that create, touch and destroy sessions, and the one-time key fetch. */
 
 import { storedTokenId } from '../../accounts/sealing.ts';
 import type { AccountWriter } from '../../storage/commands/table.ts';
@@ -50,7 +50,7 @@ export function createSessions(context: CommandContext): SessionCommands {
       if (proven === undefined) return { outcome: 'invalid-token' };
       const storedId = otherTokenId === undefined ? proven.token.storedId : storedTokenId(otherTokenId);
       if (storedId === proven.token.storedId) {
-        // A client may discard its session and go on with its refresh token.
+        // Revoke only the session, because a client may discard it and keep using its refresh token.
         await store.killSession(storedId, { deadAt: now() });
         return { outcome: 'destroyed' };
       }

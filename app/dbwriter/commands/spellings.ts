@@ -1,6 +1,7 @@
 /**
- * Clients derive a password's proof with the address as it was typed, and no request reliably contains that. So the service remembers the
- * spelling with which a proof was right, and names it to clients that use another one.
+ * Learns which spelling of an email address salts the password. Clients salt with the address as typed, which no
+ * request reliably reports. The service records the spelling of a successful sign-in and returns it as a hint to
+ * clients that use another.
  */
 
 import { normalizeEmail } from '../../accounts/email-address.ts';
@@ -11,18 +12,21 @@ import type { SealedAccountRecord } from '../../storage/records.ts';
 import type { CommandContext } from './context.ts';
 
 interface Typed {
-  /** Undefined: an older webhead does not send it. */
+  /** Undefined if the request came from an older webhead. */
   readonly typedEmail?: string | undefined;
   readonly request: Requester;
 }
 
-/** The typed spelling, where it is one of the account's address. */
+/** Returns the typed address if it normalizes to the account's address. */
 export function spellingOf({ email }: Pick<SealedAccountRecord, 'email'>, { typedEmail }: Pick<Typed, 'typedEmail'>) {
   const isIts = typedEmail !== undefined && normalizeEmail(typedEmail) === normalizeEmail(email);
   return isIts ? typedEmail : undefined;
 }
 
-/** Remembers the spelling of a right password. If the client followed a hint to it, the wrong guess before that is no longer counted. */
+/**
+ * Records the spelling used with a correct password. If the client was following a hint, its preceding failure is no
+ * longer counted.
+ */
 export async function rememberSpelling(
   { store, limits, log }: CommandContext,
   account: SealedAccountRecord,
@@ -33,21 +37,22 @@ export async function rememberSpelling(
   const { email, generation } = account;
   const [likeliest, ...others] = likelySpellings(account);
   if (spelling !== likeliest || others.length > 0)
-    // Not awaited: while regions are cut off, it takes as long as a request may. The next sign-in tries again.
+    // Not awaited, because during a partition between regions this would use the whole request timeout. The next
+    // sign-in retries.
     store.rememberSpelling(account, { generation, spelling }).catch((error: unknown) => {
-      if (!(error instanceof StoreUnavailable)) log.error({ err: error }, 'the spelling of an address was not stored');
+      if (!(error instanceof StoreUnavailable)) log.error({ err: error }, 'failed to store the email spelling');
     });
   const { clientAddress } = evidence.request;
   try {
     if (await limits.takeSpellingHint({ clientAddress, spelling }))
       await limits.forgiveFailure({ clientAddress, email });
   } catch (error) {
-    // A right password is accepted, even if the counters cannot be changed.
+    // Accept a correct password even if the counters cannot be updated.
     if (!(error instanceof StoreUnavailable)) throw error;
   }
 }
 
-/** The spelling that a client with a wrong password should try next; null where there is none. */
+/** Returns the spelling that a client should try after a wrong password, or null if there is none. */
 export async function spellingToTry(
   { limits }: CommandContext,
   account: SealedAccountRecord,
@@ -58,7 +63,7 @@ export async function spellingToTry(
   const spelling = likely.find((one) => one !== typed);
   if (typed === undefined || spelling === undefined) return null;
   const { clientAddress } = evidence.request;
-  // With two likely spellings, a client that follows each hint would alternate between them for ever.
+  // With two candidate spellings, a client that follows every hint would otherwise alternate forever.
   if (likely.includes(typed) && (await limits.takeSpellingHint({ clientAddress, spelling: typed }))) return null;
   await limits.recordSpellingHint({ clientAddress, spelling });
   return spelling;

@@ -1,4 +1,4 @@
-/** Commands on the data of Firefox Sync that an account stores. */
+/** Commands that measure and delete an account's Firefox Sync data. */
 
 import type { AccountWriter } from '../../storage/commands/table.ts';
 import { provePassword } from './account-secrets.ts';

@@ -1,4 +1,4 @@
-/** The receivers of account events: assignments in the same store, or a topic that other services subscribe to. */
+/** Delivery targets for account events: the assignment tables in the same store, or an SNS topic. */
 
 import { type CredentialSteps, endCredentials } from '../../storage/end-credentials.ts';
 import type { StoredAccountEvent } from '../../storage/records.ts';
@@ -6,14 +6,14 @@ import type { Deliver } from './relay.ts';
 
 const PUBLISH_MS_MAX = 10_000;
 
-/** Ends older credentials directly in the store. */
+/** Revokes outdated credentials directly in the store. */
 export function deliverToAssignments(store: CredentialSteps, accountsHost: string): Deliver {
   return async (events) => {
     for (const event of events) await endCredentials(store, event, accountsHost);
   };
 }
 
-/** Publishes each event in the form that attached services expect. */
+/** Publishes events to SNS in the format that attached services expect. */
 export async function deliverToTopic(topicArn: string, accountsHost: string): Promise<Deliver> {
   const { PublishBatchCommand, SNSClient } = (await import('@aws-sdk/client-sns')).default;
   const region = topicArn.split(':')[3] ?? '';
@@ -26,11 +26,11 @@ export async function deliverToTopic(topicArn: string, accountsHost: string): Pr
     const publish = new PublishBatchCommand({ TopicArn: topicArn, PublishBatchRequestEntries });
     const { Failed = [] } = await client.send(publish, { abortSignal: AbortSignal.timeout(PUBLISH_MS_MAX) });
     if (Failed.length > 0)
-      throw new Error(`${Failed.length} of ${events.length} events were not taken: ${Failed[0]?.Message}`);
+      throw new Error(`SNS rejected ${Failed.length} of ${events.length} events: ${Failed[0]?.Message}`);
   };
 }
 
-/** @param accountsHost the issuer, as certificates name it. */
+/** @param accountsHost the issuer host, as it appears in certificates. */
 function messageOf({ kind, uid, at, details }: StoredAccountEvent, accountsHost: string): string {
   return JSON.stringify({ ...details, event: kind, uid, iss: accountsHost, ts: at / 1000 });
 }

@@ -1,13 +1,16 @@
-/** Copies the region's account events into its journal, by a cursor of its own: neither the journal nor other receivers wait for each other. */
+/**
+ * Copies the region's account events to its journal. Uses a separate cursor, so the journal and other consumers never
+ * block each other.
+ */
 
 import { entriesOf } from '../../storage/journal/entries.ts';
 import { JOURNAL_READER, type Journal } from '../../storage/journal/journal.ts';
 import { type EventRelayOptions, startEventRelay } from './relay.ts';
 
-/** What a restore can say of the journal's end is as exact as this. */
+/** Determines how precisely a restore can report the time up to which the journal is complete. */
 const HEARTBEAT_EVERY_MS = 300_000;
 
-/** Several dbwriters may. @returns a function that stops it. */
+/** Starts journaling. Safe to run on several dbwriters. @returns a stop function. */
 export function startJournaling(
   journal: Pick<Journal, 'append'>,
   options: Pick<EventRelayOptions, 'store' | 'now' | 'log' | 'everyMs'>,

@@ -1,4 +1,7 @@
-/** Delivers the region's feed of account events to other services, from the stored cursor on, by one dbwriter at a time. */
+/**
+ * Relays the region's account event feed to other services, resuming from a stored cursor. A lease limits this to one
+ * dbwriter at a time.
+ */
 
 import { randomUUID } from 'node:crypto';
 import type { Log } from '../../platform/log.ts';
@@ -6,15 +9,15 @@ import type { AccountStore } from '../../storage/ports.ts';
 import type { StoredAccountEvent } from '../../storage/records.ts';
 import { startRegularWork } from '../regular-work.ts';
 
-/** Delivers up to ten events, in order, each at least once; rejects when one of them may not have arrived. */
+/** Delivers up to ten events in order, at least once. Rejects if any of them may not have been delivered. */
 export type Deliver = (events: readonly StoredAccountEvent[]) => Promise<void>;
 
 export interface EventRelayOptions {
   readonly store: Pick<AccountStore, 'eventsAfter' | 'takeFeed'>;
   readonly deliver: Deliver;
-  /** Each reader has a cursor and a lease of its own. @default 'services' */
+  /** The consumer name. Each consumer has a separate cursor and lease. @default 'services' */
   readonly reader?: string;
-  /** Called whenever this dbwriter has delivered all that the feed shows. @default - nothing */
+  /** Called whenever this dbwriter reaches the end of the feed. @default - no-op */
   readonly onCaughtUp?: () => Promise<void>;
   readonly now: () => number;
   readonly log: Log;
@@ -24,12 +27,12 @@ export interface EventRelayOptions {
 
 const READER = 'services';
 const EVERY_MS = 2000;
-/** As many as a topic takes at once, so that they are delivered long before the lease expires. */
+/** The SNS batch limit. One batch is delivered long before the lease expires. */
 const EVENTS_AT_ONCE = 10;
-/** After so long without a renewal another dbwriter gets the lease, and repeats deliveries whose cursor was not stored. */
+/** When the lease expires, another dbwriter takes over and redelivers from the last stored cursor. */
 const HELD_MS = 15_000;
 
-/** Starts relaying; several dbwriters may. @returns a function that stops it, and resolves when the current delivery has ended. */
+/** Starts the relay. Safe to run on several dbwriters. @returns a stop function that waits for the current delivery. */
 export function startEventRelay(options: EventRelayOptions): () => Promise<void> {
   const { store, deliver, reader = READER, onCaughtUp, now, log, everyMs = EVERY_MS } = options;
   const holder = randomUUID();
@@ -52,7 +55,7 @@ export function startEventRelay(options: EventRelayOptions): () => Promise<void>
     work: async (signal) => {
       while (!signal.aborted && (await relayOnce()));
     },
-    fault: `account events cannot be delivered: trying again for the ${reader}`,
+    fault: `failed to deliver account events to the ${reader}: will retry`,
     log,
   });
 }

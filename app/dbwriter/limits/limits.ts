@@ -1,4 +1,4 @@
-/** The rate limits. They are counted in the store, so that they hold across all processes of a region. */
+/** Rate limits. Counters are kept in the store, so the limits apply across all processes in a region. */
 
 import { normalizeEmail } from '../../accounts/email-address.ts';
 import { clientNetwork } from '../../platform/addresses.ts';
@@ -30,24 +30,29 @@ type LimitedRequest = CommandInput<'checkLimit'>;
 export interface Limits extends PasswordLimits {
   /** Counts a request if its action is limited. @returns whether it may proceed */
   check(request: LimitedRequest): Promise<CommandOutcome<'checkLimit'>>;
-  /** Counts a sign-up that replaces an unverified account. `last`: the next one will be blocked. */
+  /** Counts a sign-up that replaces an unverified account. Returns `last` if the next one will be blocked. */
   countReplacement(email: string): Promise<'allowed' | 'last' | 'blocked'>;
   ban(target: CommandInput<'ban'>): Promise<void>;
-  /** Takes one of the allowances for an email. Undefined: none is free, and the email must wait. */
+  /**
+   * Acquires a sending allowance for an email. Returns undefined if none is free, in which case the email must wait.
+   */
   takeMailAllowance(mail: LimitedMail): Promise<MailAllowance | undefined>;
 }
 
 export interface LimitsOptions extends CountersOptions {
   readonly store: Pick<AccountStore, 'changeLimit' | 'accountByEmail'>;
-  /** False: nothing is counted or blocked. */
+  /** If false, nothing is counted or blocked. */
   readonly enabled: boolean;
-  /** Whether many failures lock an account. */
+  /** Whether repeated wrong passwords lock an account. */
   readonly lockout: boolean;
   /** Client addresses and CIDR ranges to which the per-address limits do not apply. @default none */
   readonly exempt?: readonly string[];
 }
 
-/** Webheads cache a block of scope `address` or `email` until it ends. So a block that can end early has scope `address-and-email`. */
+/**
+ * Webheads cache `address` and `email` blocks until they expire, so a block that can be lifted early must use
+ * `address-and-email`.
+ */
 interface Block {
   readonly scope: 'address' | 'email' | 'address-and-email';
   readonly retryAfterSeconds: number;
@@ -99,7 +104,7 @@ export function createLimits(options: LimitsOptions): Limits {
       return account.verified ? undefined : hit(keyOf('unverified-changes', normalized), UNVERIFIED_CHANGE_RULE);
     if (action !== 'accountCreate') return mailAllowances.look({ to: email, kind, generation: account.generation });
     if (account.verified) return undefined;
-    // Only the command counts: this is the record that it would write.
+    // Preview the hit without storing it. The createAccount command does the counting.
     return countHit(await read(keyOf('replacements', normalized)), { rule: REPLACEMENT_RULE, now: now() });
   };
 
@@ -108,7 +113,7 @@ export function createLimits(options: LimitsOptions): Limits {
 
     check: async (request) => {
       if (!enabled) return { outcome: 'allowed' };
-      // Awaited together: without a store all fail, and a failure that nobody awaits would end the process.
+      // Await all together. If the store is down they all reject, and an unhandled rejection would crash the process.
       const blocks = await Promise.all([...addressBlocks(request), ...emailBlocks(request)]);
       const longest = blocks.reduce((one, other) => (other.retryAfterSeconds > one.retryAfterSeconds ? other : one));
       return longest.retryAfterSeconds === 0 ? { outcome: 'allowed' } : { outcome: 'blocked', ...longest };

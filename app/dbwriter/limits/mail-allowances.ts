@@ -1,10 +1,10 @@
 /**
- * Limits each kind of email to three per recipient in 15 minutes. An email takes an allowance before it goes to the mail server, and holds it until
- * 15 minutes after it was sent; one that is not sent returns it, and one that finds none waits in the queue. A request only checks whether one is
- * free, so requests that send nothing cost the recipient nothing.
- *
- * One of the three belongs to the account's generation. When all are taken, the mailbox therefore holds a link that still works, even if an
- * attacker has replaced the unverified account or changed its password.
+ * Limits each kind of email to three per recipient in 15 minutes. An email acquires one of three allowances before it
+ * is sent and holds it for 15 minutes afterwards. A failed send releases the allowance, and an email that finds none
+ * free stays queued. API requests only check for a free allowance, so a request that sends nothing does not use the
+ * recipient's quota.
+ * One allowance is tied to the account's generation. When all three are taken, the mailbox therefore contains a working
+ * link, even if an attacker has replaced the unverified account or changed its password.
  */
 
 import { normalizeEmail } from '../../accounts/email-address.ts';
@@ -12,7 +12,7 @@ import type { Mail } from '../../mail/mail.ts';
 import type { LimitRecord } from '../../storage/records.ts';
 import type { Counters } from './counters.ts';
 
-/** Far longer than sending takes: an allowance does not expire while its mail is being sent. */
+/** Much longer than a send can take, so an allowance cannot expire mid-send. */
 const HELD_MS = 15 * 60_000;
 
 export interface LimitedMail extends Pick<Mail, 'to' | 'kind'> {
@@ -20,7 +20,7 @@ export interface LimitedMail extends Pick<Mail, 'to' | 'kind'> {
 }
 
 export interface MailAllowance {
-  /** Called once, when the mail was sent or this try has failed. */
+  /** Call once, after the send attempt succeeds or fails. */
   release(ended: { readonly hasLeft: boolean }): Promise<void>;
 }
 
@@ -30,13 +30,13 @@ export function createMailAllowances({ counters, now }: { readonly counters: Cou
       counters.keyOf('mail-allowance', normalizeEmail(to), kind, name),
     );
   return {
-    /** The allowance that becomes free first; undefined when one is free now. */
+    /** Returns the allowance that expires first, or undefined if one is free now. */
     look: async (mail: LimitedMail): Promise<LimitRecord | undefined> => {
       const allowances = await Promise.all(keysOf(mail).map(counters.read));
       return allowances.reduce((one, other) => ((one?.expiresAt ?? 0) <= (other?.expiresAt ?? 0) ? one : other));
     },
 
-    /** Undefined: none is free. */
+    /** Returns undefined if no allowance is free. */
     take: async (mail: LimitedMail): Promise<MailAllowance | undefined> => {
       for (const key of keysOf(mail)) {
         const taken = heldFrom(now());

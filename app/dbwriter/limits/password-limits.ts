@@ -35,9 +35,9 @@ export interface PasswordLimits {
    * @param failure `hasSpellingHint`: the client was told which spelling to try next, and may do so even if this failure blocks it.
    */
   recordFailure(failure: Guess & { hasSpellingHint?: boolean }): Promise<{ lock: boolean }>;
-  /** Takes back the count of a wrong password. */
+  /** Undoes one counted failure. */
   forgiveFailure(failure: Guess): Promise<void>;
-  /** Counts a password change. Call it only for a right password, so that strangers cannot block changes. @returns the seconds to wait, or 0 */
+  /** Counts a password change. Call it only for a correct password, so that attackers cannot block changes. @returns the seconds to wait, or 0 */
   countPasswordChange(email: string): Promise<number>;
   /** Remembers for a while that a client was told which spelling of its address to try next. */
   recordSpellingHint(told: SpellingHint): Promise<void>;
@@ -110,7 +110,7 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
     checkGuess: async (guess, judge) => {
       if (!enabled) return judge();
       return runSerially(keysOf(guess).ofPair, async () => {
-        // A right password is accepted, even if the counters cannot be read.
+        // A correct password is accepted, even if the counters cannot be read.
         const retryAfterSeconds = await guessDelay(guess).catch((error: unknown) => {
           if (!(error instanceof StoreUnavailable)) throw error;
           return 0;

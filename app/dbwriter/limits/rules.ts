@@ -1,4 +1,4 @@
-/** The abuse limits as rules: what is counted, over which time, and what is blocked. Pure. */
+/** Rate limit rules, and the pure functions that update their fixed-window counters. */
 
 import type { Mail } from '../../mail/mail.ts';
 import type { LimitedAction } from '../../storage/commands/limit-commands.ts';
@@ -8,7 +8,7 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
 export interface LimitRule {
-  /** Hits that are allowed within the window; the next one is blocked. */
+  /** The number of hits allowed per window. */
   readonly hitsMax: number;
   readonly windowMs: number;
   readonly blockMs: number;
@@ -17,31 +17,33 @@ export interface LimitRule {
 const perQuarterHour = (hitsMax: number): LimitRule => ({ hitsMax, windowMs: 15 * MINUTE_MS, blockMs: 15 * MINUTE_MS });
 
 export const STATUS_RULE = perQuarterHour(5);
-/** Far more than a person does by hand: each leaves a row that stays until it expires. */
+/** Far above manual use. These actions need a bound because each stores a row until it expires. */
 export const BY_HAND_RULE = perQuarterHour(100);
-/** Counted afterwards: the third failure blocks the next try. */
+/** Counted after the attempt, so the third failure blocks the next attempt. */
 export const BAD_LOGIN_RULE = perQuarterHour(2);
-/** Wrong passwords from one site, on any accounts. Counted afterwards: the 100th blocks the next try. */
+/** Wrong passwords from one site across all accounts. The 100th failure blocks the next attempt. */
 export const SITE_FAILURES_RULE = perQuarterHour(99);
 /** Sign-ups that replace an unverified account. Each invalidates the links in the mailbox. */
 export const REPLACEMENT_RULE = perQuarterHour(2);
 /** Password changes and deletions of an unverified account, which invalidate those links too. */
 export const UNVERIFIED_CHANGE_RULE = perQuarterHour(3);
-/** Password changes that begin with the right password. Each invalidates the owner's reset links and sends an email. */
+/** Password changes started with the correct password. Each invalidates the user's reset links and sends an email. */
 export const PASSWORD_CHANGE_RULE = perQuarterHour(5);
-/** Failures on one e-mail from anywhere; beyond them the account is locked until its owner unlocks it by mail. */
+/**
+ * Failures for one email address from any client. Exceeding this locks the account until the user unlocks it by email.
+ */
 export const LOCKOUT_RULE: LimitRule = { hitsMax: 20, windowMs: 3 * HOUR_MS, blockMs: 0 };
-/** Failures that lead to a lock are forgotten after so long without another one. */
+/** The lockout counter resets after this long without a failure. */
 export const LOCKOUT_SILENCE_MS = 15 * MINUTE_MS;
 /** After an unlock or a reset, the account is not locked again for this long. */
 export const RECOVERY_MS = HOUR_MS;
-/** Replaces the lock during that time. */
+/** A temporary block that applies instead of the lock during the recovery period. */
 export const RECOVERY_LOCKOUT_RULE: LimitRule = { ...LOCKOUT_RULE, blockMs: LOCKOUT_SILENCE_MS };
-/** Clients try a hinted spelling at once, but a busy service may delay them. */
+/** How long a spelling hint is remembered. Clients retry immediately, but a busy service may delay the retry. */
 export const SPELLING_HINT_MS = 5 * MINUTE_MS;
 export const BAN_MS = 24 * HOUR_MS;
 
-/** The email that an action sends to the address it names. */
+/** The kind of email that each action sends. */
 export const MAIL_OF_ACTION: Readonly<Partial<Record<LimitedAction, Mail['kind']>>> = {
   accountCreate: 'verify-email',
   recoveryEmailResendCode: 'verify-email',
@@ -72,8 +74,8 @@ export const PASSWORD_ACTIONS: ReadonlySet<LimitedAction> = new Set([
 ]);
 
 /**
- * Counts one hit. A window begins with its first hit; hits while blocked are not counted.
- * @returns the record after the hit, blocked when the hit was one too many.
+ * Counts one hit. A window starts at its first hit, and hits during a block are ignored.
+ * @returns the updated record, which is blocked if this hit exceeded the limit.
  */
 export function countHit(
   record: LimitRecord | undefined,
@@ -95,13 +97,13 @@ export function withOneMore(rule: LimitRule): LimitRule {
   return { ...rule, hitsMax: rule.hitsMax + 1 };
 }
 
-/** Takes one hit back. A block stays. */
+/** Undoes one hit. Does not lift an active block. */
 export function takeBackHit(record: LimitRecord | undefined, now: number): LimitRecord | undefined {
   if (record === undefined || record.blockedUntil > now) return record;
   return record.hits > 1 ? { ...record, hits: record.hits - 1 } : undefined;
 }
 
-/** The rest of a block, in whole seconds; 0 when there is none. */
+/** Returns the remaining block time in whole seconds, or 0 if not blocked. */
 export function blockedSeconds(record: LimitRecord | undefined, now: number): number {
   return record === undefined || record.blockedUntil <= now ? 0 : Math.ceil((record.blockedUntil - now) / 1000);
 }

@@ -1,4 +1,7 @@
-/** The queue of mails: a mail is stored before its request is answered, tried at once, and again until it is sent. */
+/**
+ * The durable email queue. Each email is stored before the API responds, attempted immediately, and retried until it is
+ * sent.
+ */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Hex } from '../../accounts/hex.ts';
@@ -17,37 +20,43 @@ import type { Limits } from '../limits/limits.ts';
 import type { MailAllowance } from '../limits/mail-allowances.ts';
 import { createSerialRunner } from '../serial-runner.ts';
 
-/** Far more than people request while a mail server is down for a day. */
+/** Far more than users would request during a one-day mail server outage. */
 const MAILS_WAITING_MAX = 10_000;
 const ID_BYTES = 16;
-/** A mail that takes longer to send no longer delays other mails to its address. */
+/** After this long, a slow send stops blocking later emails to the same recipient. */
 const SLOW_MS = 2000;
-/** A service that stops waits so long for mails that are being sent; the others stay in the queue. */
+/** How long shutdown waits for in-flight sends. Unsent emails stay queued. */
 const STOP_MS_MAX = 5000;
 
-/** Mails that strangers can request: they are sent only with an allowance. */
+/** Emails that anyone can trigger, and that therefore need an allowance. */
 const LIMITED: readonly Mail['kind'][] = ['verify-email', 'reset-password', 'unlock-account'];
 
-/** The queue takes no more mails. */
+/** The queue is full. */
 export class MailUnavailable extends Error {
   override readonly name = 'MailUnavailable';
 }
 
-/** The account that a mail is for, and until when (ms) its text is true: undefined means the usual lifetime of mails. */
+/**
+ * The account that an email is for, and the time (ms) at which the email expires. Without `goodUntil`, the default
+ * lifetime applies.
+ */
 export interface MailOwner {
   readonly account: Pick<AccountRecord, 'uid' | 'generation'>;
   readonly goodUntil?: number;
 }
 
-/** Queues a mail, and does not wait until it is sent. @throws MailUnavailable, StoreUnavailable */
+/** Queues an email without waiting for delivery. @throws MailUnavailable, StoreUnavailable */
 export type PostMail = (mail: Mail, owner: MailOwner) => Promise<void>;
 
-/** `away`: so would every other mail have failed. `held`: too many mails have left to its address for now. */
+/**
+ * `left`: sent. `away`: the mail server is unavailable for all emails. `needless`: obsolete. `held`: the recipient's
+ * rate limit is reached.
+ */
 type MailAttemptOutcome = 'left' | 'failed' | 'away' | 'needless' | 'held';
 
 export interface MailQueue {
   readonly post: PostMail;
-  /** Tries to send a waiting mail again, unless it is obsolete. */
+  /** Retries a queued email, unless it is obsolete. */
   tryAgain(queued: QueuedMail): Promise<MailAttemptOutcome>;
   stop(): Promise<void>;
 }
@@ -62,29 +71,29 @@ interface MailQueueOptions {
   readonly log: Log;
 }
 
-/** The sealed part of a queued mail. */
+/** The encrypted payload of a queued email. */
 interface Content {
   readonly mail: Mail;
   readonly generation: number;
   readonly goodUntil: number;
-  /** The request that asked for the mail. Older releases store none. */
+  /** The id of the request that triggered the email. Older releases do not store it. */
   readonly requestId?: string | undefined;
 }
 
 interface Attempt {
   readonly allowance: MailAllowance;
-  /** Whether the mail is in the queue and will be tried again. */
+  /** Whether the email is stored in the queue and can be retried. */
   readonly isKept: boolean;
 }
 
 export function createMailQueue(options: MailQueueOptions): MailQueue {
   const { store, mailer, keyring, limits, now, random, log } = options;
-  /** Mails that are being sent, by id. */
+  /** In-flight sends by email id. */
   const trying = new Map<Hex, Promise<MailAttemptOutcome>>();
   const endGauge = figures.gauge('mails.inFlight', () => trying.size);
 
   const runSerially = createSerialRunner();
-  /** Mails to one address are sent in the order of the requests, by which clients recognize them. */
+  /** Sends emails to the same recipient in request order, which clients rely on to identify them. */
   const sendInTurn = async (mail: Mail, id: Hex): Promise<void> => {
     let sent = Promise.resolve();
     await runSerially(mail.to, () => {
@@ -99,22 +108,25 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     } catch (error) {
       if (!(error instanceof MailFailed)) throw error;
       const isLast = !isKept || error.fault === 'address';
-      // A failure of every mail is for operators to fix.
+      // A server failure affects all email and needs operator action.
       const level = error.fault === 'server' ? 'error' : 'warn';
-      log[level]({ mail: mail.kind, uid: queued.uid, reason: error.message, isLast }, 'a mail did not leave');
+      log[level]({ mail: mail.kind, uid: queued.uid, reason: error.message, isLast }, 'failed to send email');
       await store.failMail(queued, { failedAt: now(), isLast });
       return error.fault === 'server' ? 'away' : 'failed';
     }
-    log.info({ mail: mail.kind, uid: queued.uid }, 'a mail left');
+    log.info({ mail: mail.kind, uid: queued.uid }, 'email sent');
     await store.endMail(queued).catch((error: unknown) => {
       log.warn(
         { err: error, mail: mail.kind, uid: queued.uid },
-        'a mail was sent, but is still in the queue: it may be sent twice',
+        'email sent but not removed from the queue: it may be sent twice',
       );
     });
     return 'left';
   };
-  /** Undefined: the mail must wait. So it must when the limits cannot be read: too many requests may be the reason. */
+  /**
+   * Returns undefined if the email must wait. Fails closed when the store is unavailable, because a request flood may
+   * be the cause.
+   */
   const allowanceFor = async (mail: Mail, generation: number): Promise<MailAllowance | undefined> => {
     if (!LIMITED.includes(mail.kind)) return { release: async () => undefined };
     return limits.takeMailAllowance({ to: mail.to, kind: mail.kind, generation }).catch((error: unknown) => {
@@ -125,14 +137,13 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
   const attempt = (queued: QueuedMail, mail: Mail, { allowance, isKept }: Attempt): Promise<MailAttemptOutcome> => {
     const tried = send(queued, mail, { isKept })
       .catch((error: unknown): MailAttemptOutcome => {
-        log.error({ err: error, mail: mail.kind, uid: queued.uid }, 'sending a mail failed with an unexpected error');
+        log.error({ err: error, mail: mail.kind, uid: queued.uid }, 'unexpected error while sending email');
         return 'failed';
       })
       .then(async (ended) => {
         figures.count(`mails.${ended}`);
         await allowance.release({ hasLeft: ended === 'left' }).catch((error: unknown) => {
-          if (!(error instanceof StoreUnavailable))
-            log.error({ err: error }, 'the allowance of a mail was not updated');
+          if (!(error instanceof StoreUnavailable)) log.error({ err: error }, 'failed to update the email allowance');
         });
         return ended;
       })
@@ -171,12 +182,12 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
       const queued = { id, uid, kind: mail.kind, sealed, takenAt };
       const dropped = await store.addMail(queued, { waitingMax: MAILS_WAITING_MAX });
       if (dropped !== undefined)
-        log.warn({ mail: dropped.kind, uid: dropped.uid }, 'too many mails wait: one is not tried again');
+        log.warn({ mail: dropped.kind, uid: dropped.uid }, 'email queue is full: one email will not be retried');
       const isKept = dropped?.id !== id;
       const allowance = await allowanceFor(mail, generation);
-      // Tried even when the queue is full: mails that wait in it do not keep a new one from being sent.
+      // Make the first attempt even if the queue is full, so that a backlog does not block new emails.
       if (allowance !== undefined) void attempt(queued, mail, { allowance, isKept });
-      else if (!isKept) throw new MailUnavailable(`more than ${MAILS_WAITING_MAX} mails wait`);
+      else if (!isKept) throw new MailUnavailable(`the email queue is full (${MAILS_WAITING_MAX} emails)`);
     },
 
     tryAgain: async (queued) => {
@@ -185,7 +196,7 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
       try {
         return await tryWaiting(queued);
       } catch (error) {
-        log.warn({ err: error, mail: queued.kind, uid: queued.uid }, 'a waiting mail could not be tried again');
+        log.warn({ err: error, mail: queued.kind, uid: queued.uid }, 'failed to retry a queued email');
         return 'failed';
       }
     },
@@ -201,7 +212,7 @@ function purposeOf(id: Hex): string {
   return `mail:${id}`;
 }
 
-/** Whether the text of a mail is still true. */
+/** Whether the email still applies to the account's current state. */
 function isNeeded(
   mail: Mail,
   { account, generation }: Pick<Content, 'generation'> & { readonly account: AccountRecord | undefined },

@@ -1,4 +1,7 @@
-/** Retries of mails: one dbwriter of the region at a time reads the mails of a minute again, when they reach certain ages. */
+/**
+ * Retries queued emails with exponential backoff. Emails are bucketed by the minute in which they were queued, and one
+ * dbwriter per region holds a lease to process due buckets.
+ */
 
 import { randomUUID } from 'node:crypto';
 import { MAIL_LIFETIME_MS } from '../../accounts/lifetimes.ts';
@@ -9,21 +12,28 @@ import { startRegularWork } from '../regular-work.ts';
 import type { MailQueue } from './queue.ts';
 
 const MINUTE_MS = 60_000;
-/** In minutes. Each pause is as long as all before it: a mail is delayed at most twice as long as its mail server was down. */
+/**
+ * Ages at which an email is retried, in minutes. They double, so an email is delayed by at most twice the length of the
+ * outage.
+ */
 const AGES = [5, 10, 20, 40, 80, 160, 320, 640, 1280, 2560, 5120];
 const AGE_MAX = MAIL_LIFETIME_MS / MINUTE_MS;
 
 const READER = 'mails';
 const EVERY_MS = 60_000;
 const MAILS_AT_ONCE = 10;
-/** A mail server that fails for so many mails in a row is down: the others wait for their next retry. */
+/**
+ * After this many consecutive server failures, the mail server is considered down and the remaining emails wait for
+ * their next retry.
+ */
 const AWAY_MAX = 20;
-/** After so long without a renewal another dbwriter gets the lease; longer than sending a mail may take. */
+/** Longer than a send can take. When the lease expires, another dbwriter takes over. */
 const HELD_MS = 240_000;
 
 /**
- * The minutes whose mails reached one of the ages between two moments, oldest first. All are minutes since the epoch.
- * @param options `after`: mails that were due by then have been tried
+ * Returns the buckets that became due for a retry between `after` and `until`, oldest first. All values are minutes
+ * since the epoch.
+ * @param options `after` is the last minute already processed
  */
 export function dueMinutes({ after, until }: { after: number; until: number }): readonly number[] {
   const due = new Set<number>();
@@ -41,7 +51,10 @@ interface MailVisitsOptions {
   readonly everyMs?: number;
 }
 
-/** Starts the retries; several dbwriters may. @returns a function that stops them. Mails that are being sent are awaited by the queue. */
+/**
+ * Starts the retry loop. Safe to run on several dbwriters. @returns a stop function. It does not wait for in-flight
+ * sends, which the queue awaits.
+ */
 export function startMailVisits({
   store,
   queue,
@@ -53,12 +66,14 @@ export function startMailVisits({
   const takeTurn = (cursor?: number) =>
     store.takeFeed(READER, { holder, now: now(), heldUntil: now() + HELD_MS, cursor: cursor?.toString() });
 
-  /** Renews the lease, unless the process is stopping: then it was given back. @throws StoreUnavailable when another dbwriter has it */
+  /**
+   * Renews the lease, unless shutdown has already released it. @throws StoreUnavailable if another dbwriter holds it
+   */
   const keepTurn = async (signal: AbortSignal): Promise<void> => {
     if (!signal.aborted && (await takeTurn()) === undefined)
-      throw new StoreUnavailable('another dbwriter has the turn');
+      throw new StoreUnavailable('another dbwriter holds the lease');
   };
-  /** @param round `away`: mails in a row for which the mail server was away */
+  /** @param round `away` counts consecutive mail server failures */
   const visitMinute = async (minute: number, round: { away: number; readonly signal: AbortSignal }): Promise<void> => {
     for (let after = ''; !round.signal.aborted && round.away < AWAY_MAX; ) {
       const mails = await store.waitingMails(minute, { after, limit: MAILS_AT_ONCE });
@@ -83,12 +98,12 @@ export function startMailVisits({
   const stop = startRegularWork({
     everyMs,
     work: visit,
-    fault: 'waiting mails cannot be sent: trying again later',
+    fault: 'failed to process the email queue: will retry',
     log,
   });
   return async () => {
     void stop();
-    // Gives the lease back, so that the next dbwriter need not wait until it expires.
+    // Release the lease so that another dbwriter does not have to wait for it to expire.
     await store.takeFeed(READER, { holder, now: now(), heldUntil: now(), cursor: undefined }).catch(() => undefined);
   };
 }

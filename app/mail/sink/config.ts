@@ -1,24 +1,24 @@
-/** Settings of the mail sink. */
+/** The mail sink's configuration schema. */
 
 import * as z from 'zod';
 import { type Environment, hostname, logLevel, port, readConfig } from '../../platform/config.ts';
 
-/** Settings of the mail sink. The topology renders the same schema, so a template cannot forget or invent one. */
+/** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
 export const MAIL_SINK_SETTINGS = z.strictObject({
   MAIL_SINK_LISTEN_HOST: hostname,
   MAIL_SINK_HTTP_LISTEN_HOST: hostname
     .optional()
-    .describe('where the inbox listens, when not where mail is taken: people may be elsewhere than the service'),
-  MAIL_SINK_HTTP_PORT: port.describe('TCP port of the inbox, for people and for tests'),
-  MAIL_SINK_SMTP_PORT: port.describe('TCP port that takes mail'),
+    .describe('listen address of the web inbox, if users need a different one from the SMTP listener'),
+  MAIL_SINK_HTTP_PORT: port.describe('TCP port of the web inbox and its API'),
+  MAIL_SINK_SMTP_PORT: port.describe('TCP port for SMTP'),
   MAIL_SINK_LOG_LEVEL: logLevel,
 });
 
 type MailSinkConfig = Readonly<z.infer<typeof MAIL_SINK_SETTINGS>>;
 
 /**
- * Reads a mail sink's settings from variables that begin with MAIL_SINK_.
- * @throws one ConfigError that names every fault: variable, what it got, what is allowed.
+ * Reads the MAIL_SINK_* environment variables.
+ * @throws a single ConfigError that lists each invalid variable, its value and the allowed values.
  */
 export function readMailSinkConfig(environment: Environment): MailSinkConfig {
   return readConfig('MAIL_SINK_', MAIL_SINK_SETTINGS, environment);

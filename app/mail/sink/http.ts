@@ -1,4 +1,4 @@
-/** The sink's HTTP server: mailboxes for programs, an inbox for people. */
+/** The mail sink's HTTP server: a JSON mailbox API and a web inbox. */
 
 import type { FastifyInstance } from 'fastify';
 import { createHttpServer, registerProbes } from '../../platform/http-server.ts';
@@ -8,7 +8,7 @@ import { escapeHtml } from '../render.ts';
 import type { Mailboxes, SinkMail } from './mailboxes.ts';
 
 const BODY_BYTES_MAX = 1024;
-/** How long a request for an empty mailbox waits for the first mail. */
+/** How long a request for an empty mailbox waits for the first email. */
 const WAIT_MS_MAX = 10_000;
 const RECENT_MAX = 100;
 const REFRESH_SECONDS = 3;
@@ -43,7 +43,7 @@ export function createHttpSink({
     });
   });
   app.setErrorHandler((error, _request, reply) => {
-    log.warn({ err: error }, 'the sink refused a request');
+    log.warn({ err: error }, 'the mail sink rejected a request');
     return reply.code(400).send({ error: 'Bad Request' });
   });
   registerProbes(app, { version: readReleaseVersion(), heartbeat: async () => undefined, hasRoot: true });
@@ -78,7 +78,7 @@ export function createHttpSink({
       return reply.code(404).send(page('No such mail', '<p>This mail is gone. <a href="/">Inbox</a></p>'));
     return reply.send(page(mail.subject, message(mail)));
   });
-  // The mail's own HTML, in a frame that can do nothing but open links in another tab.
+  // Serves the email's HTML for a sandboxed iframe that can only open links in a new tab.
   app.get<{ Params: { id: string } }>('/message/:id/html', async ({ params }, reply) => {
     const mail = mailboxes.find(params.id);
     const sandbox =
@@ -98,7 +98,7 @@ function inbox(mails: readonly SinkMail[]): string {
   );
   const table = `<table><thead><tr><th scope="col">Subject</th><th scope="col">To</th><th scope="col">Received</th></tr></thead><tbody>${rows.join('')}</tbody></table>`;
   const nothing =
-    '<p class="empty">No mail yet. What the service sends arrives here; this page looks every few seconds.</p>';
+    '<p class="empty">No mail yet. Emails from the service appear here. This page refreshes every few seconds.</p>';
   return `<h1>Inbox</h1>${mails.length === 0 ? nothing : table}`;
 }
 

@@ -1,4 +1,4 @@
-/** The mails of the sink: in memory, by mailbox, with limits on number, size and time. */
+/** The mail sink's in-memory mailboxes, bounded by message count, size and age. */
 
 export interface SinkMail {
   readonly id: string;
@@ -16,7 +16,7 @@ export interface Mailboxes {
   add(mail: SinkMail, localParts: readonly string[]): void;
   /** Oldest first. */
   messages(localPart: string): readonly SinkMail[];
-  /** Resolves with the box's messages as soon as it has any, or empty after the wait. */
+  /** Resolves as soon as the mailbox has messages, or with an empty list after `waitMs`. */
   waitForMessages(localPart: string, waitMs: number): Promise<readonly SinkMail[]>;
   clear(localPart: string): void;
   /** Newest first. */
@@ -26,7 +26,7 @@ export interface Mailboxes {
 
 const MESSAGES_A_BOX_MAX = 100;
 const MESSAGES_MAX = 5000;
-/** Of all messages together. One of ours has about 3,000. */
+/** The total size of all messages. A typical email from this service has about 3,000 characters. */
 const CHARACTERS_MAX = 2 ** 25;
 const AGE_MS_MAX = 24 * 3_600_000;
 
@@ -103,7 +103,7 @@ function sizeOf({ text, html, headers }: SinkMail): number {
   return [text, html, ...Object.entries(headers).flat()].reduce((sum, { length }) => sum + length, 0);
 }
 
-/** A mailbox's name in lower case, with composed letters. */
+/** Normalizes a mailbox name to lowercase NFC. */
 function keyOf(localPart: string): string {
   return localPart.toLowerCase().normalize('NFC');
 }

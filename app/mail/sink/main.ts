@@ -1,4 +1,4 @@
-/** The process of the mail sink, which receives all mails where none may leave the machine. */
+/** Entry point of the mail sink, which captures all email in environments that must not send any. */
 
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** The sink's SMTP server: it accepts every mail, and forwards none. */
+/** The mail sink's SMTP server. It accepts every message and relays none. */
 
 import { randomUUID } from 'node:crypto';
 import { simpleParser } from 'mailparser';
@@ -7,7 +7,7 @@ import type { Log } from '../../platform/log.ts';
 import type { Mailboxes, SinkMail } from './mailboxes.ts';
 
 const MESSAGE_BYTES_MAX = 1_048_576;
-/** The least that a server must accept. @see RFC 5321, 4.5.3.1.8 */
+/** The minimum that a server must accept. @see RFC 5321, 4.5.3.1.8 */
 const RECIPIENTS_MAX = 100;
 /** A dbwriter keeps up to 5 connections, and two regions can have 100 dbwriters each. */
 const CLIENTS_MAX = 1024;
@@ -38,13 +38,13 @@ export function createSmtpSink({ mailboxes, log }: { mailboxes: Mailboxes; log: 
           callback();
         },
         (error: unknown) => {
-          log.warn({ err: error }, 'a mail could not be read');
+          log.warn({ err: error }, 'failed to parse email');
           callback(new Error('message could not be read'));
         },
       );
     },
   });
-  server.on('error', (error) => log.warn({ err: error }, 'a connection of the sink failed'));
+  server.on('error', (error) => log.warn({ err: error }, 'SMTP connection error'));
   return server;
 }
 
@@ -63,7 +63,7 @@ function localPart(address: string): string {
   return address.slice(0, Math.max(0, address.lastIndexOf('@')));
 }
 
-/** Reads a mail as it goes over the wire. */
+/** Parses a raw MIME message. */
 export async function readMail(source: Parameters<typeof simpleParser>[0]): Promise<SinkMail> {
   const parsed = await simpleParser(source, { skipTextToHtml: true, skipHtmlToText: true });
   const headers = parsed.headerLines.map(({ key, line }): [string, string] => [

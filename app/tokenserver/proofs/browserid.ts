@@ -1,4 +1,4 @@
-/** Proof by a BrowserID assertion: cheap checks first, then whether the issuer may speak for the user, and signatures last. */
+/** Authenticates BrowserID assertions. Runs the cheap checks first, then issuer trust, and signatures last. */
 
 import {
   type AssertionFault,
@@ -16,7 +16,7 @@ import { type Issuers, IssuerUnavailable } from './issuers.ts';
 import { claimedNumber, type Proof } from './proof.ts';
 
 interface BrowserIdOptions {
-  /** The origin that assertions must be made for. */
+  /** The required audience origin. */
   readonly audience: string;
   readonly issuers: Issuers;
   readonly verifier: AssertionVerifier;
@@ -24,7 +24,7 @@ interface BrowserIdOptions {
   readonly now: () => number;
 }
 
-/** For each fault of an assertion, the error for clients and the name of its counter. */
+/** Maps each assertion error to a client error code and a metric name. */
 const FAULTS: Readonly<Record<AssertionFault, readonly [TokenErrorCode, string]>> = {
   malformed: ['INVALID_CREDENTIALS', 'invalid_assertion'],
   chain: ['INVALID_CREDENTIALS', 'unsupported_cert_chain_error'],
@@ -34,7 +34,10 @@ const FAULTS: Readonly<Record<AssertionFault, readonly [TokenErrorCode, string]>
   signature: ['INVALID_CREDENTIALS', 'invalid_signature_error'],
 };
 
-/** Makes a function that converts an assertion into a proof. It throws TokenRefused, or VerifierUnavailable. */
+/**
+ * Creates a function that verifies an assertion and returns the identity. It throws TokenRefused or
+ * VerifierUnavailable.
+ */
 export function createBrowserIdProver(
   options: BrowserIdOptions,
 ): (assertion: string, clientState: string) => Promise<Proof> {
@@ -66,12 +69,12 @@ async function verify({ audience, issuers, verifier, now }: BrowserIdOptions, te
   const user = attestedUser(backed, { audience, now: now() });
   const { issuer, email, userKey } = user;
   if (!(await issuers.maySpeakFor(issuer, hostOf(email))))
-    throw new AssertionRefused('issuer', 'the issuer may not speak for this user');
+    throw new AssertionRefused('issuer', 'the issuer is not trusted for this user');
   checkCertificateTimes(backed, now());
   const issuerKeys = await issuers.keysOf(issuer);
   const { certificate, assertion } = backed;
   const check = { certificate: certificate.signed, assertion: assertion.signed, issuerKeys, userKey };
-  if (!(await verifier.verify(check))) throw new AssertionRefused('signature', 'a signature is wrong');
+  if (!(await verifier.verify(check))) throw new AssertionRefused('signature', 'invalid signature');
   return user;
 }
 
@@ -80,7 +83,7 @@ function proofOf(
   { email, clientState }: Pick<Proof, 'email' | 'clientState'>,
 ): Proof {
   const { 'fxa-deviceId': deviceId, 'fxa-tokenVerified': isVerified = true } = claims;
-  // The owner has not confirmed the session yet.
+  // The user has not confirmed the session yet.
   if (isVerified !== true) throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the session is not confirmed' });
   return {
     email,

@@ -1,4 +1,4 @@
-/** Which issuers may sign for which addresses, and their public keys, cached and fetched once for concurrent requests. */
+/** BrowserID issuer trust and key discovery. Support documents are cached, and concurrent requests share one fetch. */
 
 import { LRUCache } from 'lru-cache';
 import { type Dispatcher, request } from 'undici';
@@ -6,36 +6,38 @@ import * as z from 'zod';
 import { describedKey } from '../../browserid/verification-key.ts';
 import { parseBoundedJson } from '../../platform/json-depth.ts';
 
-/** The keys of an issuer cannot be fetched now. */
+/** An issuer's keys are temporarily unavailable. */
 export class IssuerUnavailable extends Error {
   override readonly name = 'IssuerUnavailable';
 }
 
 export interface Issuers {
-  /** The keys of an issuer, each as JSON; none where the host is no issuer. @throws IssuerUnavailable */
+  /**
+   * Returns an issuer's keys as JSON strings, or an empty list if the host is not an issuer. @throws IssuerUnavailable
+   */
   keysOf(issuer: string): Promise<readonly string[]>;
-  /** Whether an issuer may speak for the users of a host. @throws IssuerUnavailable */
+  /** Whether an issuer is trusted to certify the users of a host. @throws IssuerUnavailable */
   maySpeakFor(issuer: string, host: string): Promise<boolean>;
 }
 
 export interface IssuersOptions {
   /** URLs of issuers that may sign for any address, by host. */
   readonly trusted: ReadonlyMap<string, string>;
-  /** Keys of issuers that publish none, by their names: they speak for their own users alone. */
+  /** Preconfigured keys of issuers without a support document, by host. Each is trusted only for its own users. */
   readonly known: ReadonlyMap<string, readonly string[]>;
-  /** Lets any host speak for its own users, and for those of hosts that delegate to it. */
+  /** Trusts any host for its own users and for hosts that delegate to it. */
   readonly any: boolean;
-  /** Calls trusted issuers. Both agents limit the size of an answer. */
+  /** The agent for trusted issuers. Both agents limit the response size. */
   readonly agent: Dispatcher;
-  /** Calls hosts that strangers name. */
+  /** The SSRF-guarded agent for client-supplied hosts. */
   readonly guardedAgent: Dispatcher;
-  /** Milliseconds of a monotonic clock. */
+  /** A monotonic clock, in ms. */
   readonly now: () => number;
 }
 
 const DOCUMENTS_MAX = 1000;
 const FRESH_MS = 3_600_000;
-/** After a failure, the document is fetched again this soon. */
+/** How long a failed fetch is cached. */
 const RETRY_MS = 30_000;
 const DOCUMENT_MS_MAX = 5000;
 const DELEGATIONS_MAX = 6;
@@ -69,7 +71,7 @@ export function createIssuers(options: IssuersOptions): Issuers {
         return { published: await fetchDocument(url ?? `https://${host}`, url === undefined ? guardedAgent : agent) };
       } catch (failure) {
         entry.ttl = RETRY_MS;
-        // Outdated keys are better than none.
+        // Serve stale keys if the refresh fails.
         return stale !== undefined && 'published' in stale ? stale : { failure };
       }
     },
@@ -96,7 +98,7 @@ export function createIssuers(options: IssuersOptions): Issuers {
   };
 }
 
-/** @throws any Error when the answer is too slow, too large or invalid. */
+/** @throws if the response is too slow, too large or invalid. */
 async function fetchDocument(url: string, dispatcher: Dispatcher): Promise<Published> {
   const { statusCode, headers, body } = await request(`${url}/.well-known/browserid`, {
     dispatcher,
@@ -105,9 +107,9 @@ async function fetchDocument(url: string, dispatcher: Dispatcher): Promise<Publi
   });
   const contentType = String(headers['content-type'] ?? '');
   if (statusCode !== 200 || !/^application\/json\b/.test(contentType)) {
-    // Without a listener, the error of the closed body would end the process.
+    // Without a listener, the destroyed body's error event would crash the process.
     body.on('error', () => undefined).destroy();
-    throw new Error(`${url} answered ${statusCode} of type ${contentType || 'none'}`);
+    throw new Error(`${url} returned status ${statusCode} with content type ${contentType || 'none'}`);
   }
   const document = supportDocument.parse(parseBoundedJson(await body.text()));
   const own = document['public-key'];

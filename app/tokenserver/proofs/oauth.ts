@@ -1,4 +1,4 @@
-/** Proof by an OAuth bearer token: a JWT is verified here, any other token by the server that issued it. */
+/** Authenticates OAuth bearer tokens. JWTs are verified locally, and other tokens by the OAuth server. */
 
 import { createHash } from 'node:crypto';
 import { errors, type JWTVerifyGetKey, jwtVerify } from 'jose';
@@ -13,9 +13,9 @@ import { claimedNumber, type KeyId, type Proof } from './proof.ts';
 import { createPublishedKeys } from './published-keys.ts';
 
 const ASKED_MS_MAX = 5000;
-/** Tokens that the server verifies at once: strangers can make up any number. */
+/** Limits concurrent remote verifications, because an attacker can send any number of made-up tokens. */
 const ASKED_AT_ONCE_MAX = 64;
-/** Clients' clocks are not that wrong. A key from the future would lock out clients with the real key until then. */
+/** More than any client clock skew. A future key timestamp would lock out clients with the real key until that time. */
 const KEY_AHEAD_MS_MAX = 86_400_000;
 const ANSWERS_MAX = 10_000;
 const ANSWER_FRESH_MS = 300_000;
@@ -24,11 +24,11 @@ const USER = /^[\w-]{1,64}$/;
 interface OAuthOptions {
   readonly url: string;
   /**
-   * The issuer in the server's tokens, if all of them are JWTs: then it is not asked about others. Otherwise anybody could make up so many that our
-   * own firewall blocks us. Undefined: its tokens may be of any kind.
+   * The expected issuer, if the server issues only JWTs. Setting it disables remote verification, so that a flood of
+   * made-up tokens cannot get this service blocked by our own firewall. If undefined, tokens may have any format.
    */
   readonly issuer?: string | undefined;
-  /** The host of its users: the same as in their assertions. */
+  /** The host in user addresses, the same as in BrowserID assertions. */
   readonly usersHost: string;
   readonly agent: Dispatcher;
   /** ms since the epoch */
@@ -39,7 +39,7 @@ interface Granted {
   readonly user: string;
   readonly scopes: readonly string[];
   readonly generation: unknown;
-  /** When the user's key was made, if the token contains it. */
+  /** When the user's encryption key was created, if the token includes that claim. */
   readonly keysChangedAt?: unknown;
 }
 
@@ -51,17 +51,17 @@ const verifiedToken = z.object({
   generation: z.unknown().optional(),
 });
 
-/** Makes a function that converts a bearer token into a proof. It throws TokenRefused. */
+/** Creates a function that verifies a bearer token and returns the identity. It throws TokenRefused. */
 export function createOAuthProver(options: OAuthOptions): (token: string, keyId: KeyId | undefined) => Promise<Proof> {
   const { url, issuer, usersHost, now } = options;
   const keys = createPublishedKeys(url);
-  // By the tokens' hashes: nobody can read tokens from memory that the service no longer needs.
+  // Keyed by token hash, so that the cache does not keep usable tokens in memory.
   const answers = new LRUCache<string, Granted>({ max: ANSWERS_MAX, ttl: ANSWER_FRESH_MS });
   let asked = 0;
   const askServer = async (token: string): Promise<Granted> => {
     if (issuer !== undefined)
       throw new TokenRefused('INVALID_CREDENTIALS', {
-        reason: 'the accounts service did not make the token, or does not publish the key that signed it',
+        reason: 'the accounts service did not issue the token, or does not publish the key that signed it',
       });
     const id = createHash('sha256').update(token).digest('base64');
     const known = answers.get(id);
@@ -86,7 +86,7 @@ export function createOAuthProver(options: OAuthOptions): (token: string, keyId:
     if (keyId === undefined) throw new TokenRefused('MISSING_KEY_ID', { reason: 'no X-KeyID' });
     if (keyId.keysChangedAt > BigInt(now() + KEY_AHEAD_MS_MAX))
       throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'X-KeyID has a time of more than a day in the future' });
-    // The client chooses its key id freely: a time in the future would lock out the clients with the real key.
+    // The client controls X-KeyID, and a future timestamp would lock out clients with the real key.
     if (keysChangedAt !== undefined && claimedNumber(keysChangedAt, 'INVALID_KEYS_CHANGED_AT') !== keyId.keysChangedAt)
       throw new TokenRefused('INVALID_KEYS_CHANGED_AT', {
         reason: 'the time in X-KeyID is not the one in the token: it must be in milliseconds',
@@ -101,19 +101,19 @@ export function createOAuthProver(options: OAuthOptions): (token: string, keyId:
   };
 }
 
-/** The user whose storage a token is for; undefined: it is for none. */
+/** Returns the storage user that the scopes grant access to, or undefined without a Sync scope. */
 function userWithin(scopes: readonly string[], firefoxUser: string): string | undefined {
   if (scopes.includes(SYNC_SCOPE)) return firefoxUser;
   return scopes.includes(THUNDERBIRD_SYNC_SCOPE) ? thunderbirdUser(firefoxUser) : undefined;
 }
 
-/** @returns undefined for a token that is no JWT, or was signed by a key that the server does not publish. */
+/** @returns undefined if the token is not a JWT or its signing key is not published. */
 async function grantedByJwt(
   token: string,
   { keys, issuer }: { readonly keys: JWTVerifyGetKey; readonly issuer: string | undefined },
 ): Promise<Granted | undefined> {
   try {
-    // The scope says which service a token is for; the audience is the client that requested it.
+    // The audience is the requesting client, so it is not checked. The scope identifies the service.
     const { payload } = await jwtVerify(token, keys, {
       ...(issuer === undefined ? {} : { issuer }),
       algorithms: ['RS256'],
@@ -122,7 +122,7 @@ async function grantedByJwt(
     });
     const claims = accessToken.safeParse(payload);
     if (!claims.success)
-      throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the token names no user, client or scope' });
+      throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the token lacks a user, client or scope' });
     const { sub: user, scope } = claims.data;
     return {
       user,
@@ -136,7 +136,10 @@ async function grantedByJwt(
   }
 }
 
-/** jose parses a token's header before any signature is checked. The limit on request headers bounds its size. @throws TokenRefused */
+/**
+ * Rejects deeply nested JSON, which jose would parse before checking the signature. The request header limit already
+ * bounds the size. @throws TokenRefused
+ */
 export function refuseDeepJwt(token: string): void {
   const parts = token.split('.', 3);
   if (parts.length === 3 && parts.slice(0, 2).some((part) => isJsonTooDeep(Buffer.from(part, 'base64url').toString())))
@@ -145,9 +148,9 @@ export function refuseDeepJwt(token: string): void {
     });
 }
 
-/** The error for a token that jose did not verify: the fault is either the token's, or that of the server that publishes the keys. */
+/** Classifies a jose failure as either an invalid token or an unavailable key server. */
 export function refusedJwt(cause: unknown): TokenRefused {
-  // jose's generic error means that the keys were not returned; errors that are not jose's come from the network.
+  // jose's generic error means that the key fetch failed. Non-jose errors come from the network.
   const isTokens =
     cause instanceof errors.JOSEError &&
     !(cause instanceof errors.JWKSTimeout || cause instanceof errors.JWKSInvalid || cause.code === 'ERR_JOSE_GENERIC');
@@ -167,7 +170,7 @@ async function askOAuthServer({ url, agent }: OAuthOptions, token: string): Prom
       throw new TokenRefused('ISSUER_UNAVAILABLE', { cause });
     });
   if (answer.statusCode >= 500)
-    throw new TokenRefused('ISSUER_UNAVAILABLE', { reason: `the OAuth server answered ${answer.statusCode}` });
+    throw new TokenRefused('ISSUER_UNAVAILABLE', { reason: `the OAuth server returned status ${answer.statusCode}` });
   const verified = answer.statusCode === 200 ? verifiedToken.safeParse(parseJson(answer.text)) : undefined;
   if (verified?.success !== true)
     throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the OAuth server does not know the token' });

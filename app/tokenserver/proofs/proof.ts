@@ -1,34 +1,35 @@
-/** The content of a genuine proof of identity, of any kind. */
+/** The identity established by a verified credential, and parsers for its claims and related headers. */
 
 import { RETIRED_GENERATION, type UserClaims } from '../../assignments/decide-user.ts';
 import { type TokenErrorCode, TokenRefused } from '../token-errors.ts';
 
 export interface Proof extends UserClaims {
   readonly email: string;
-  /** The id of the requesting device, when the proof contains it. */
+  /** The id of the requesting device, if the credential includes it. */
   readonly deviceId: string | undefined;
 }
 
 /**
- * A time or generation from a proof; 0 where there is none. Numbers that are too large to be stored are lowered to the highest that is not.
- * @throws TokenRefused with `refusal` when the value is no number.
+ * Parses a timestamp or generation claim. Returns 0 if it is absent, and clamps it to the largest storable value.
+ * @throws TokenRefused with `refusal` if the value is not a non-negative integer.
  */
 export function claimedNumber(value: unknown, refusal: TokenErrorCode): bigint {
   if (value === undefined) return 0n;
   const isWhole = typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value));
-  if (!isWhole || value < 0) throw new TokenRefused(refusal, { reason: 'a time or generation is no whole number' });
+  if (!isWhole || value < 0)
+    throw new TokenRefused(refusal, { reason: 'a timestamp or generation is not a non-negative integer' });
   const number = BigInt(value);
   return number > RETIRED_GENERATION ? RETIRED_GENERATION : number;
 }
 
 const CLIENT_STATE = /^(?:[0-9a-f]{2}){1,16}$/;
 
-/** The client state in X-Client-State; empty without that header. @throws TokenRefused */
+/** Parses X-Client-State. Returns an empty string if the header is absent. @throws TokenRefused */
 export function readClientState(header: string | undefined): string {
   if (header === undefined || header === '') return '';
   const clientState = header.toLowerCase();
   if (!CLIENT_STATE.test(clientState))
-    throw new TokenRefused('MALFORMED_CLIENT_STATE', { reason: 'X-Client-State is no hash of a key in hex' });
+    throw new TokenRefused('MALFORMED_CLIENT_STATE', { reason: 'X-Client-State is not a hex key hash' });
   return clientState;
 }
 
@@ -40,12 +41,12 @@ export interface KeyId {
   readonly clientState: string;
 }
 
-/** The time and the client state in X-KeyID: when the key was made, and the hash of it. @throws TokenRefused */
+/** Parses X-KeyID into the key's creation time and its hash (the client state). @throws TokenRefused */
 export function readKeyId(header: string): KeyId {
   const [, keysChangedAt, encoded = ''] = KEY_ID.exec(header) ?? [];
   const bytes = Buffer.from(encoded, 'base64url');
   if (keysChangedAt === undefined || bytes.length === 0)
-    throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'X-KeyID is no time and hash of a key' });
+    throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'X-KeyID is not in the form TIMESTAMP-HASH' });
   if (bytes.length > CLIENT_STATE_BYTES_MAX)
     throw new TokenRefused('MALFORMED_CLIENT_STATE', { reason: 'the hash in X-KeyID is too long' });
   return {

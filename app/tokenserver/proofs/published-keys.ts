@@ -1,17 +1,17 @@
-/** The keys with which an OAuth server signs, as it publishes them. */
+/** Fetches and caches an OAuth server's JWKS. */
 
 import { createRemoteJWKSet, customFetch, type JWTVerifyGetKey } from 'jose';
 import { parseBoundedJson } from '../../platform/json-depth.ts';
 
 const ASKED_MS_MAX = 5000;
-/** How long a withdrawn key is still accepted; longer only while the server does not answer. */
+/** Bounds how long a withdrawn key is accepted, unless the server is unreachable. */
 const RELOAD_EVERY_MS = 600_000;
-/** Room for about a hundred RSA keys. */
+/** Enough for about a hundred RSA keys. */
 const KEYS_BYTES_MAX = 65_536;
 
 /**
- * Makes a function that finds the key of a token. Published keys stay valid while the server does not answer, so that users
- * with a token can still sync.
+ * Creates a key resolver for jose. Cached keys stay valid while the server is down, so users with a token can still
+ * sync.
  * @param oauthUrl the server's URL, without `/v1`
  */
 export function createPublishedKeys(oauthUrl: string): JWTVerifyGetKey {
@@ -23,7 +23,7 @@ export function createPublishedKeys(oauthUrl: string): JWTVerifyGetKey {
   let askedAt = Date.now();
   return async (header, token) => {
     if (keys.jwks() !== undefined && Date.now() - askedAt > RELOAD_EVERY_MS) {
-      // Only the request that triggered the reload waits for it; others use the known keys.
+      // Only the request that triggers the reload waits for it. Others use the cached keys.
       askedAt = Date.now();
       await keys.reload().catch(() => undefined);
     }
@@ -31,7 +31,7 @@ export function createPublishedKeys(oauthUrl: string): JWTVerifyGetKey {
   };
 }
 
-/** jose itself reads a response of any size and depth. */
+/** Limits the response's size and JSON depth, which jose does not. */
 async function fetchBounded(url: string, options: RequestInit): Promise<Response> {
   const response = await fetch(url, options);
   const chunks: Uint8Array[] = [];

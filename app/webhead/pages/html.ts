@@ -1,4 +1,7 @@
-/** The HTML of the pages: forms that work with a keyboard and a screen reader; the script runs their actions. */
+/**
+ * Renders the pages' HTML. The forms support keyboards and screen readers, and the browser script handles their
+ * submission.
+ */
 
 import type { PageName } from './pages.ts';
 import { type PageLanguage, type PageTexts, pageTexts } from './texts.ts';
@@ -7,16 +10,16 @@ interface PageOptions {
   readonly page: PageName;
   readonly language: PageLanguage;
   readonly publicUrl: string;
-  /** A page may send its visitors to this domain and hosts below it. */
+  /** Pages may link onward to this domain and its subdomains. */
   readonly redirectDomain: string;
-  /** Path below which the pages are served. */
+  /** The base path of the pages. */
   readonly base: string;
   /** Names of the built files. */
   readonly script: string;
   readonly style: string;
 }
 
-/** A whole page. It contains nothing of the request: only the script reads codes and tokens, from the address. */
+/** Renders a complete page. No request data is interpolated: the script reads codes and tokens from the URL. */
 export function pageHtml(options: PageOptions): string {
   const { page, language, publicUrl, redirectDomain, base, script, style } = options;
   const texts = pageTexts(language);
@@ -43,7 +46,10 @@ ${main}
 `;
 }
 
-/** Not of type `email`: some browsers refuse or change letters beyond ASCII there, and another spelling gives another password. */
+/**
+ * Not `type="email"`, because some browsers reject or convert non-ASCII input there, and a different spelling derives a
+ * different authPW.
+ */
 const ADDRESS = 'type="text" inputmode="email" autocomplete="username" autocapitalize="none" spellcheck="false"';
 
 const PAGE_PARTS: Readonly<Record<PageName, (texts: PageTexts, base: string) => { title: string; main: string }>> = {
@@ -81,7 +87,7 @@ function pressMain(form: 'verify' | 'unlock', title: string, texts: PageTexts): 
 <form id="${form}"><button type="submit" autofocus>${texts[form]}</button></form>`;
 }
 
-/** The script shows one of these sections at a time; all are hidden until it has chosen one. */
+/** All sections start hidden, and the script shows one at a time. */
 function accountMain(texts: PageTexts, base: string): string {
   return `<section id="signing-in" hidden>
 <h1>${texts.signIn}</h1>
@@ -140,13 +146,13 @@ ${passwordField(texts)}
 </section>`;
 }
 
-/** Says to the browser's password manager which account the form is for. */
+/** A hidden username field that identifies the account to password managers. */
 const OWNER = '<input name="owner" type="email" autocomplete="username" hidden>';
 
-/** Kinds of data that Firefox can sync, by Firefox's names for them. Credit cards are only synced if a person chooses that. */
+/** Firefox's Sync engine names. Credit cards are opt-in. */
 const ENGINES = ['bookmarks', 'history', 'passwords', 'tabs', 'addons', 'prefs', 'addresses', 'creditcards'] as const;
 
-/** For the script: Firefox stores each kind of data in a collection of the same name. */
+/** Passes localized labels to the script as data attributes. Each engine's collection has the engine's name. */
 function kindNames(texts: PageTexts): string {
   return ([...ENGINES, 'others'] as const).map((kind) => `data-${kind}="${texts[kind]}"`).join(' ');
 }

@@ -1,4 +1,4 @@
-/** Serves the pages that browsers open and mails link to: their paths and headers. */
+/** Serves the HTML pages and their static assets. */
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,11 +12,11 @@ import { pageLanguage } from './texts.ts';
 
 const YEAR = 'public, max-age=31536000, immutable';
 
-/** Allows nothing from other origins, nothing inline, no frames, and no form that submits by itself. */
+/** Blocks cross-origin resources, inline code, framing and native form submission. */
 const POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'";
 
-/** Each page by its path below `/pages`; the names are also the browser script's. */
+/** Maps paths under `/pages` to page names, which the browser script also uses. */
 const PAGES = {
   '/': 'account',
   '/connect': 'account',
@@ -27,7 +27,9 @@ const PAGES = {
 } as const;
 export type PageName = (typeof PAGES)[keyof typeof PAGES];
 
-/** Paths that are built into browsers. All show the page of the account, whose script reads the purpose from the query. */
+/**
+ * Paths that are hard-coded in Firefox. All serve the account page, whose script picks the flow from the query string.
+ */
 const ACCOUNT_PATHS = [
   '/authorization',
   '/oauth',
@@ -54,14 +56,14 @@ interface BuiltPages {
 
 const manifest = z.object({ script: z.string(), style: z.string() });
 
-/** Reads the files that the release's build wrote. Rejects when they are missing. */
+/** Reads the built script and stylesheet. Rejects if they are missing. */
 export async function readPages(folder: string): Promise<BuiltPages> {
   const names = manifest.parse(JSON.parse(await readFile(join(folder, 'manifest.json'), 'utf8')));
   const read = async (name: string) => ({ name, content: await readFile(join(folder, name), 'utf8') });
   return { script: await read(names.script), style: await read(names.style) };
 }
 
-/** Registers the pages where browsers look for them, and their files below `/pages` of the public URL. */
+/** Registers the pages at the paths that browsers expect, and their assets under `/pages`. */
 export function registerPages(
   app: FastifyInstance,
   { pages, publicUrl, redirectDomain }: { pages: BuiltPages; publicUrl: string; redirectDomain: string },
@@ -97,7 +99,7 @@ export function registerPages(
             .header('vary', 'origin, accept')
             .send(versionText(readReleaseVersion())),
     );
-  // Firefox resolves the other pages relative to that URL, so they are beside its last part.
+  // Firefox resolves other pages relative to that URL, which replaces its last path segment.
   const paths = rootAndPrefix(publicUrl).flatMap((root) => ACCOUNT_PATHS.map((path) => root + path));
   for (const path of new Set(paths)) if (!roots.has(path)) app.get(path, account);
   app.get(base, async (_request, reply) => reply.redirect(`${base}/`, 302));
@@ -121,5 +123,5 @@ function registerAssets(app: FastifyInstance, { base, pages }: { base: string; p
   }
 }
 
-/** The same picture for everybody, until accounts have their own. */
+/** The default avatar. Custom avatars are not supported. */
 const AVATAR = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 96 96"><rect width="96" height="96" fill="#5b6ee1"/><circle cx="48" cy="37" r="17" fill="#fff"/><path d="M14 96a34 34 0 0 1 68 0z" fill="#fff"/></svg>`;

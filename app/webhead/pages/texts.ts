@@ -1,10 +1,10 @@
-/** The texts of the pages, in every supported language. The browser's script has those that it needs. */
+/** Localized text for the server-rendered pages. Messages shown by the browser script are in `browser/messages.ts`. */
 
 import Negotiator from 'negotiator';
 
 export type PageLanguage = 'en' | 'pt-BR';
 
-/** The supported language that fits a visitor best; English when none does. */
+/** Returns the best supported match for an Accept-Language header, falling back to English. */
 export function pageLanguage(acceptLanguage: string | undefined): PageLanguage {
   if (acceptLanguage === undefined) return 'en';
   const [best] = new Negotiator({ headers: { 'accept-language': acceptLanguage } }).languages(['en', 'pt-BR', 'pt']);
@@ -37,37 +37,38 @@ const ENGLISH = {
   creditcards: 'Payment cards',
   confirmTitle: 'Confirm your address',
   confirmIntro: 'We mailed a link to',
-  confirmWait: 'Follow it, on any device. This page then goes on by itself.',
+  confirmWait: 'Open it on any device. This page will then continue automatically.',
   confirmUnsent:
-    'The mail could not be sent yet. Is the address right? We go on trying; “Mail it again” tries at once.',
+    'The mail could not be sent yet. Is the address correct? We will keep trying, or choose “Mail it again” to retry now.',
   otherAccount: 'Use another account',
   clients: 'Signed in on',
   stored: 'Stored by Sync',
   others: 'Other',
   deleteStored: 'Delete what is stored',
   deleteStoredWarning:
-    'Devices that are signed in upload what they have again at their next sync. What only a lost device had is gone for good.',
+    'Signed-in devices will upload their data again at their next sync. Data that was only on a lost device cannot be recovered.',
   changePassword: 'Change password',
   oldPassword: 'Current password',
   signOut: 'Sign out',
   signOutOthers: 'Sign out everywhere else',
   resendCode: 'Mail it again',
   destroy: 'Delete this account',
-  destroyWarning: 'This ends the account on all devices. It cannot be undone.',
+  destroyWarning: 'This deletes the account for all devices. It cannot be undone.',
   forgotTitle: 'Reset your password',
-  forgotIntro: 'We mail you a link. Who resets the password gets new keys: what only the old ones open is lost.',
+  forgotIntro:
+    'We will email you a link. Resetting your password creates new keys, so data that only the old keys can decrypt will be lost.',
   sendLink: 'Mail me the link',
-  forgotUnsent: 'The mail could not be sent yet. We go on trying; “Mail me the link” tries at once.',
+  forgotUnsent: 'The mail could not be sent yet. We will keep trying, or choose “Mail me the link” to retry now.',
   resetTitle: 'Choose a new password',
   resetIntro: 'Your devices will ask you to sign in again.',
   reset: 'Set password',
   verifyTitle: 'Activate your account',
-  verifyIntro: 'One press proves that this address is yours.',
+  verifyIntro: 'Confirm that this is your email address.',
   verify: 'Activate now',
   verifyContested:
     'This address was signed up more than once. Enter the password that you chose. If it does not work, someone else signed up after you: reset the password to take over the account.',
   unlockTitle: 'Unlock your account',
-  unlockIntro: 'There were too many wrong passwords. One press opens your account again.',
+  unlockIntro: 'Your account was locked after too many incorrect passwords.',
   unlock: 'Unlock account',
 } as const;
 

@@ -1,4 +1,4 @@
-/** Routes that lock an account, as many wrong passwords would, and unlock it again. */
+/** Routes that lock and unlock an account. */
 
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
@@ -15,7 +15,7 @@ export function accountLockRoutes(service: WebheadService): readonly Route[] {
   return [...(service.development ? [lock(service)] : []), resendUnlockCode(service), unlock(service)];
 }
 
-/** For test suites: in production the route does not exist. */
+/** Simulates a lockout for tests. Not registered in production. */
 function lock(service: WebheadService): Route {
   const { reader, writer, limiter } = service;
   return defineRoute({
@@ -46,7 +46,7 @@ function resendUnlockCode(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/unlock/resend_code',
-    summary: 'Mails the code that opens a locked account; says when the last try was in vain.',
+    summary: 'Emails the unlock code for a locked account, and reports whether the previous email failed.',
     authentication: 'none',
     query: serviceQuery,
     body: z.object({ email: emailAddress, ...mailMembers(redirectDomain) }),
@@ -57,7 +57,7 @@ function resendUnlockCode(service: WebheadService): Route {
       const account = await accountOfAddress(reader, email, context);
       if (account === undefined) throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
       const { uid } = account;
-      // Read before the new mail replaces the last one.
+      // Read the status before the new email replaces it.
       const lastFailure = await mailFailure(service, { uid, kind: 'unlock-account' });
       const { outcome } = await writer.sendUnlockCode({
         uid,
@@ -82,7 +82,7 @@ function unlock({ writer }: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/unlock/verify_code',
-    summary: 'Opens a locked account by the mailed code.',
+    summary: 'Unlocks an account with the emailed code.',
     authentication: 'none',
     body: z.object({ uid: uidOfMail, code: hex(32) }),
     answer: nothing,
@@ -102,7 +102,7 @@ function unlock({ writer }: WebheadService): Route {
   });
 }
 
-/** Links in old mails have shorter uids. They are accepted, and answered like unknown accounts. */
+/** Links in old emails have shorter uids. These pass validation and are then treated as unknown accounts. */
 export const uidOfMail = z
   .string()
   .max(32)

@@ -32,7 +32,7 @@ const sessionAnswer = {
   authAt: z.int(),
   keyFetchToken: z.string().optional(),
 };
-/** Members that newer clients read. */
+/** Fields that newer clients read. */
 const verificationAnswer = {
   verificationMethod: z.literal('email').optional(),
   verificationReason: z.literal('signup').optional(),
@@ -41,7 +41,7 @@ const verificationAnswer = {
 const deviceAnswer = z.looseObject({ id: z.string(), createdAt: z.int().describe('ms') }).optional();
 const unverified = { verificationMethod: 'email', verificationReason: 'signup' } as const;
 
-/** A device that is registered with a sign-up or a login. */
+/** The schema of the device sent with a sign-up or login. */
 function bringsDevice({ development }: WebheadService) {
   const { capabilities, ...members } = deviceMembers(development);
   return z.object({
@@ -53,7 +53,7 @@ function bringsDevice({ development }: WebheadService) {
 
 type BroughtDevice = z.infer<ReturnType<typeof bringsDevice>>;
 
-/** Converts a device to the input of commands. */
+/** Converts a device from the API format to the dbwriter's. */
 export function describeDevice({
   capabilities: _ignored,
   availableCommands,
@@ -82,7 +82,7 @@ function createAccount(service: WebheadService): Route {
     method: 'POST',
     path: '/v1/account/create',
     summary:
-      'Makes an account and its first session; mails a code to the address. A `preVerifyToken` is always refused: no issuer of them is trusted.',
+      'Creates an account and its first session, and emails a verification code. `preVerifyToken` is always rejected, because no issuer is trusted.',
     authentication: 'none',
     query: z.object({
       keys: keysQuery,
@@ -100,7 +100,7 @@ function createAccount(service: WebheadService): Route {
     body: z.object({
       email: emailAddress,
       authPW: hex(64),
-      // Only test suites may skip the verification of an address; other clients get an error.
+      // Skipping email verification is allowed only in development.
       preVerified: development ? z.boolean().optional() : z.never().optional(),
       preVerifyToken: z.string().max(2048).optional(),
       ...mailMembers(service.redirectDomain),
@@ -141,7 +141,7 @@ function createAccount(service: WebheadService): Route {
   });
 }
 
-/** For test suites: back-dates the beginning of a new session. */
+/** Backdates a new session, for tests. */
 function backDatedSession(sessionCreatedAt: number | undefined, now: number): { sessionCreatedAt?: number } {
   if (sessionCreatedAt === undefined) return {};
   if (sessionCreatedAt >= now) throw invalidParameter('_createdAt');
@@ -155,8 +155,8 @@ function broughtDevice(device: BroughtDevice | undefined): { device?: DeviceDesc
 }
 
 /**
- * The device of a new session, for the answer: read from the store, since dbwriters do not return it with a login. Undefined when it was not
- * stored, or cannot be read: the session is valid all the same.
+ * Reads a new session's device for the response, because the login command does not return it. Omits the device if it
+ * was not stored or cannot be read. The session is valid either way.
  */
 async function storedDevice(
   { reader, log }: WebheadService,
@@ -165,7 +165,7 @@ async function storedDevice(
   if (device === undefined) return {};
   const storedId = storedSessionId({ sessionToken });
   const devices = await reader.devicesOf(account).catch((error: unknown) => {
-    log.warn({ err: error, uid: account.uid }, 'the device of a new session was not looked up');
+    log.warn({ err: error, uid: account.uid }, 'failed to read the device of a new session');
     return [];
   });
   const stored = devices.find((one) => one.device.sessionStoredId === storedId)?.device;
@@ -181,7 +181,7 @@ function login(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/login',
-    summary: 'Opens a session.',
+    summary: 'Signs in and creates a session.',
     authentication: 'none',
     query: z.object({ keys: keysQuery, service: serviceName.optional() }),
     body: z.object({
@@ -234,7 +234,7 @@ function statusByUid({ reader }: WebheadService): Route {
   return defineRoute({
     method: 'GET',
     path: '/v1/account/status',
-    summary: 'Whether an account is there: the one that signed the request, or the one of a uid.',
+    summary: 'Checks whether an account exists, by session or by uid.',
     authentication: 'optionalSessionToken',
     query: z.object({ uid: hex(32).optional() }),
     answer: z.object({ exists: z.boolean(), locale: z.string().nullable().optional() }),
@@ -251,7 +251,7 @@ function statusByEmail({ reader, limiter }: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/status',
-    summary: 'Whether an e-mail has an account.',
+    summary: 'Checks whether an email address has an account.',
     authentication: 'none',
     body: z.object({ email: emailAddress }),
     answer: z.object({ exists: z.boolean() }),
@@ -267,7 +267,8 @@ function profile(): Route {
   return defineRoute({
     method: 'GET',
     path: '/v1/account/profile',
-    summary: "The account's own e-mail and languages; for an access token, what its scopes allow.",
+    summary:
+      "Returns the account's email address and locale. An access token sees only the fields that its scopes allow.",
     authentication: 'sessionOrAccessToken',
     answer: z.object({ email: z.string().optional(), locale: z.string().optional() }),
     errors: [],
@@ -286,7 +287,7 @@ function destroyAccount(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/destroy',
-    summary: 'Ends an account, with all that belongs to it.',
+    summary: 'Deletes an account and all its data.',
     authentication: 'optionalSessionToken',
     body: z.object({ email: emailAddress, authPW: hex(64) }),
     answer: nothing,

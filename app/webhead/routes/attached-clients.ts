@@ -1,4 +1,6 @@
-/** Routes on everything that is signed in to an account: devices, sessions without a device, and OAuth clients. */
+/**
+ * Routes that list and sign out an account's attached clients: devices, sessions without a device, and OAuth clients.
+ */
 
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
@@ -18,14 +20,17 @@ export function attachedClientRoutes(service: WebheadService): readonly Route[] 
 const attachedClient = z.object({
   clientId: z.string().nullable(),
   deviceId: z.string().nullable(),
-  sessionTokenId: z.string().nullable().describe('names the session to /v1/account/attached_client/destroy'),
-  refreshTokenId: z.string().nullable().describe('names the refresh token there'),
+  sessionTokenId: z.string().nullable().describe('the session id for /v1/account/attached_client/destroy'),
+  refreshTokenId: z.string().nullable().describe('the refresh token id for /v1/account/attached_client/destroy'),
   isCurrentSession: z.boolean(),
   deviceType: z.string().nullable(),
   name: z.string().nullable(),
   createdTime: z.int().describe('ms'),
   lastAccessTime: z.int().describe('ms'),
-  lastSyncTime: z.int().nullable().describe('ms: when it last got a token for Firefox Sync, up to a day late'),
+  lastSyncTime: z
+    .int()
+    .nullable()
+    .describe('when the client last got a Firefox Sync token, in ms; may lag by up to a day'),
   scope: z.array(z.string()).nullable(),
   location: z.object({}),
   userAgent: z.string(),
@@ -38,14 +43,14 @@ function listClients(service: WebheadService): Route {
     method: 'GET',
     path: '/v1/account/attached_clients',
     summary:
-      'The clients that are signed in, most recently used first. The session and refresh tokens of one browser are one entry.',
+      'Lists the signed-in clients, most recently used first. The session and refresh tokens of one browser form one entry.',
     authentication: 'sessionToken',
     answer: z.array(attachedClient),
     errors: [],
     handle: async ({ live: { token, account } }) => {
       const [sessions, devices] = await Promise.all([reader.sessionsOf(account), reader.devicesOf(account)]);
       const deviceOf = new Map(devices.map(({ device }) => [device.sessionStoredId, device]));
-      // Sessions from before the list of sessions existed are found only by their devices.
+      // Sessions that predate the per-account session index can be found only through their devices.
       const listed = new Map([...devices.map(({ session }) => session), ...sessions].map((one) => [one.storedId, one]));
       const alive = { now: now(), idleMsMax: sessionIdleMs };
       const live = [...listed.values()].filter((one) => liveCredential({ token: one, account }, alive) !== undefined);
@@ -59,12 +64,12 @@ function listClients(service: WebheadService): Route {
 interface Listing {
   /** Stored id of the session that requests the list. */
   readonly callerId: string;
-  /** By the stored id of their session or refresh token. */
+  /** Devices keyed by the stored id of their session or refresh token. */
   readonly deviceOf: ReadonlyMap<string, DeviceRecord>;
   readonly clients: OAuthClients;
 }
 
-/** Describes the credentials of one client, oldest first, as one entry. */
+/** Merges one client's credentials, ordered oldest first, into a list entry. */
 function describeEntry(
   entry: readonly SessionRecord[],
   { callerId, deviceOf, clients }: Listing,
@@ -97,7 +102,8 @@ function endClient(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/attached_client/destroy',
-    summary: 'Signs out an entry of the list: its device, its sessions and refresh tokens, and all that they issued.',
+    summary:
+      'Signs out an attached client, revoking its device, sessions, refresh tokens and all credentials issued from them.',
     authentication: 'sessionToken',
     body: z
       .object({ sessionTokenId: id, refreshTokenId: id })
@@ -109,12 +115,13 @@ function endClient(service: WebheadService): Route {
     errors: ['INVALID_PARAMETER'],
     handle: ({ live, body: { sessionTokenId, refreshTokenId }, proof, context }) =>
       withSignOutNotices(service, live, async () => {
-        // Both ids: a dbwriter of an older release revokes only the one that it is given. The session is last, since it may be the caller's.
+        // Send both ids, because an older dbwriter revokes only the id that it receives. The session goes last, since
+        // it may be the caller's.
         for (const storedId of [refreshTokenId, sessionTokenId].filter((one) => one != null)) {
           const { outcome } = await service.writer.endSession({ proof, storedId, request: context });
           if (outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');
         }
-        // A session that had already ended counts as a success.
+        // An already revoked session counts as success.
         return {};
       }),
   });
@@ -124,7 +131,7 @@ function endOtherClients(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/attached_client/destroy_others',
-    summary: 'Signs out every entry of the list except that of this session.',
+    summary: 'Signs out every attached client except the current one.',
     authentication: 'sessionToken',
     answer: nothing,
     errors: [],

@@ -1,4 +1,4 @@
-/** Routes with which one device sends another a command, for example to open a tab. */
+/** Routes for sending commands between devices, such as Send Tab. */
 
 import * as z from 'zod';
 import { DEVICE_COMMAND_LIFETIME_MS } from '../../accounts/lifetimes.ts';
@@ -12,7 +12,7 @@ import type { WebheadService } from '../service.ts';
 import { hex } from '../values.ts';
 
 const PUSH_TTL_SECONDS = DEVICE_COMMAND_LIFETIME_MS / 1000;
-/** The encrypted message, which is ASCII, and the members that name its receiver. */
+/** Allows for the encrypted ASCII payload plus the other fields. */
 const BODY_BYTES_MAX = DEVICE_COMMAND_CHARACTERS_MAX + 4096;
 
 export function deviceCommandRoutes(service: WebheadService): readonly Route[] {
@@ -24,7 +24,7 @@ function sendCommand(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/devices/invoke_command',
-    summary: 'Puts a message into the queue of another device, and wakes it. It waits there for 30 days.',
+    summary: 'Queues a command for another device and sends it a push notification. The command expires after 30 days.',
     authentication: 'sessionOrRefreshToken',
     bodyBytesMax: BODY_BYTES_MAX,
     body: z.object({
@@ -41,7 +41,7 @@ function sendCommand(service: WebheadService): Route {
       'TOO_MANY_REQUESTS',
     ],
     handle: async ({ live: { account }, body, proof, context }) => {
-      // Anybody can create accounts with other people's addresses, and each device may store many messages.
+      // Anyone can create unverified accounts, and could use their device queues to fill the store.
       if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
       const { target, command } = body;
       const payload = JSON.stringify(body.payload);
@@ -57,7 +57,7 @@ function sendCommand(service: WebheadService): Route {
         case 'sent': {
           const { index, sender } = sent;
           const url = `${publicUrl}/v1/account/device/commands?index=${index}&limit=1`;
-          // Telephones ignore such a message without a sender, and a client that is no device has no name.
+          // Mobile clients ignore a notification without `sender`, so use an empty string if the caller has no device.
           const data = { command, index, url, sender: sender ?? '' };
           const message = { version: 1, command: 'fxaccounts:command_received', data };
           push.send([device], { payload: JSON.stringify(message), ttlSeconds: PUSH_TTL_SECONDS });
@@ -85,7 +85,7 @@ function takeCommands({ reader, writer }: WebheadService): Route {
   return defineRoute({
     method: 'GET',
     path: '/v1/account/device/commands',
-    summary: "This device's messages from an index on. A smaller index of a later request asks for them again.",
+    summary: "Returns this device's commands, starting at an index. Requesting a lower index fetches them again.",
     authentication: 'sessionOrRefreshToken',
     query: z.object({ index: count(Number.MAX_SAFE_INTEGER).optional(), limit: count(1_000_000).optional() }),
     answer: z.object({
@@ -102,7 +102,7 @@ function takeCommands({ reader, writer }: WebheadService): Route {
     handle: async ({ live: { token }, query, proof, context }) => {
       const { index: from = 0, limit = DEVICE_COMMANDS_MAX } = query;
       const { uid, deviceId: id } = token;
-      // Browsers ask with each sync, and there is seldom a message: that costs one read.
+      // Browsers poll on every sync and the queue is usually empty, so handle that case with a single read.
       if (id === null || (await reader.deviceCommands({ uid, id })).length === 0)
         return { index: Math.max(0, from - 1), last: true, messages: [] };
       const taken = await writer.takeDeviceCommands({

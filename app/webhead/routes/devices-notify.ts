@@ -1,4 +1,4 @@
-/** The route with which one device wakes the others, by a message that only they can read. */
+/** The route that sends an encrypted push notification from one device to the account's other devices. */
 
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
@@ -42,7 +42,7 @@ export function notifyRoute(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/devices/notify',
-    summary: "Sends a message to the account's other devices. Whether it arrives is not told.",
+    summary: "Sends a push message to the account's other devices. Delivery is not confirmed.",
     authentication: 'sessionToken',
     body: z.object({
       to: z.union([z.literal('all'), z.array(hex(32)).max(TARGETS_MAX)]),

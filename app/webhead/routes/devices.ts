@@ -1,4 +1,4 @@
-/** Routes on the devices of an account. */
+/** Routes that register, list and remove an account's devices. */
 
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
@@ -22,7 +22,7 @@ function putDevice(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/device',
-    summary: 'Registers a device on this session, or changes one and moves it to this session.',
+    summary: 'Registers a device for this session, or updates a device and moves it to this session.',
     authentication: 'sessionOrRefreshToken',
     body: z.object({ id: hex(32).optional(), ...deviceSchema(development) }),
     answer: z.looseObject({ id: z.string(), createdAt: z.int().optional() }),
@@ -62,7 +62,7 @@ function putDevice(service: WebheadService): Route {
   });
 }
 
-/** Telephones send null to clear a member. */
+/** Mobile clients send null to clear a field. */
 function deviceSchema(development: boolean) {
   const members = deviceMembers(development);
   const { name, type, availableCommands } = members;
@@ -74,7 +74,10 @@ function deviceSchema(development: boolean) {
   };
 }
 
-/** Replaces a name or type that a client clears by what is known of the client, since each device has both. */
+/**
+ * Every device needs a name and a type, so replace cleared values with defaults based on the OAuth client or
+ * User-Agent.
+ */
 function fillCleared(
   { name, type, availableCommands, ...said }: z.infer<z.ZodObject<ReturnType<typeof deviceSchema>>>,
   { clientName, userAgent }: { readonly clientName: string | undefined; readonly userAgent: string | null },
@@ -89,19 +92,19 @@ function fillCleared(
   };
 }
 
-/** A browser with a refresh token never sends its device's id: it is the device of the token. */
+/** A browser that uses a refresh token never sends a device id, so use the token's device. */
 function ownDeviceOf({ clientId, deviceId }: SessionRecord): string | undefined {
   return clientId === null || deviceId === null ? undefined : deviceId;
 }
 
-/** @throws ServiceError with the name of the member that is missing */
+/** @throws ServiceError naming the missing field */
 function checkDevice({ id, ...members }: Parameters<typeof describeDevice>[0]): void {
   if (id === undefined && (members.name === undefined || members.type === undefined)) throw missingParameter('id');
   if (id !== undefined && Object.values(members).every((value) => value === undefined)) throw missingParameter('value');
   if (!arePushKeysPaired(members)) throw missingParameter('pushAuthKey');
 }
 
-/** Browsers with a refresh token need the complete device in the answer, not only the members that they sent. */
+/** Browsers that use a refresh token need the complete device in the response, not only the fields that they sent. */
 async function restOfDevice(
   service: WebheadService,
   { token, account }: LiveToken<SessionRecord>,
@@ -116,7 +119,7 @@ function listDevices(service: WebheadService): Route {
   return defineRoute({
     method: 'GET',
     path: '/v1/account/devices',
-    summary: "The account's devices.",
+    summary: "Lists the account's devices.",
     authentication: 'sessionOrRefreshToken',
     query: z.object({
       filterIdleDevicesTimestamp: z
@@ -124,7 +127,7 @@ function listDevices(service: WebheadService): Route {
         .regex(/^\d{1,16}$/)
         .transform(Number)
         .optional()
-        .describe('ms: devices that were not used since are left out'),
+        .describe('omits devices not used since this time, in ms'),
     }),
     answer: z.array(
       z.looseObject({ id: z.string(), isCurrentDevice: z.boolean(), lastAccessTime: z.int().nullable() }),
@@ -136,14 +139,14 @@ function listDevices(service: WebheadService): Route {
           ...deviceAnswer(device),
           isCurrentDevice: device.sessionStoredId === token.storedId,
           lastAccessTime: lastAccessAt,
-          // The location of an address is never looked up, but telephones refuse a device without this member.
+          // There is no IP geolocation, but mobile clients reject a device without this field.
           location: {},
         }))
         .filter(({ isCurrentDevice, lastAccessTime }) => isCurrentDevice || lastAccessTime >= usedSince),
   });
 }
 
-/** Defaults for a device that has sent no more. Telephones refuse devices without these members; whether a push service gave one up is not stored. */
+/** Mobile clients reject a device without these fields. Push endpoint expiry is not tracked. */
 const UNSAID = { availableCommands: {}, pushEndpointExpired: false };
 
 function deviceAnswer({ id, name, type, pushCallback, pushPublicKey, pushAuthKey, availableCommands }: DeviceRecord) {
@@ -159,7 +162,7 @@ function destroyDevice(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/device/destroy',
-    summary: 'Removes a device, and revokes its sessions and refresh tokens with all that they issued.',
+    summary: 'Removes a device, revoking its sessions, refresh tokens and all credentials issued from them.',
     authentication: 'sessionOrRefreshToken',
     body: z.object({ id: hex(32) }),
     answer: nothing,

@@ -1,4 +1,4 @@
-/** The route on which OAuth clients get tokens: for a code, a refresh token, or a session. */
+/** The OAuth token endpoint. It accepts an authorization code, a refresh token or a session. */
 
 import * as z from 'zod';
 import { storedTokenId } from '../../accounts/sealing.ts';
@@ -44,7 +44,7 @@ const sessionGrant = z.object({
   ...shared,
   grant_type: z.literal('fxa-credentials'),
   scope: requestedScope,
-  access_type: z.enum(['online', 'offline']).default('online').describe('offline: with a refresh token'),
+  access_type: z.enum(['online', 'offline']).default('online').describe('offline also issues a refresh token'),
 });
 
 type Granted = {
@@ -58,7 +58,8 @@ export function oauthTokenRoute(service: WebheadService, path: string): Route {
   return defineRoute({
     method: 'POST',
     path,
-    summary: 'Gives an access token for a code, for a refresh token, or for the session that signed the request.',
+    summary:
+      'Issues an access token for an authorization code, a refresh token or the session that signed the request.',
     authentication: 'optionalSessionToken',
     takesForms: true,
     body: z.discriminatedUnion('grant_type', [codeRedemption, refreshGrant, sessionGrant]),
@@ -91,7 +92,8 @@ export function oauthTokenRoute(service: WebheadService, path: string): Route {
         case 'refresh_token':
           return refresh(service, { body, context });
         case 'fxa-credentials':
-          // Where only signed requests are accepted, a replayed request for an access token must not give a lasting token.
+          // Require the payload hash, so that under strict Hawk a captured access token request cannot be replayed for
+          // a long-lived token.
           if (live !== undefined && body.access_type === 'offline') checkPayload();
           return grantToSession(service, { body, live, proof, context });
       }
@@ -106,14 +108,16 @@ interface Redemption {
   readonly context: RequestContext;
 }
 
-/** The access token is signed before the code is spent: after a failure, the client can send the code again. */
+/**
+ * Signs the access token before consuming the code, so that the client can retry with the same code after a failure.
+ */
 async function redeemCode(service: WebheadService, { body, session, context }: Redemption) {
   const { reader, writer, clients, random, now } = service;
   const { code } = body;
   const kind = 'authorizationCode';
   const redeemer = { clientId: body.client_id, codeVerifier: body.code_verifier };
   const stored = await reader.oneTimeTokenWithAccount(kind, storedBearerId(kind, code), context);
-  // The dbwriter refuses a spent code, and revokes the tokens that were issued for it.
+  // Forward a reused code to the dbwriter, which revokes the tokens that were issued for it.
   if (stored !== undefined && stored.token.deadAt !== null)
     await writer.redeemAuthorizationCode({ code, ...redeemer, request: context });
   const found = liveOneTimeToken(stored, { now: now() });
@@ -146,7 +150,8 @@ async function redeemCode(service: WebheadService, { body, session, context }: R
   });
   if (redeemed.outcome !== 'redeemed') throw serviceError(REFUSED[redeemed.outcome]);
   const { refreshToken, sessionToken } = redeemed;
-  // The dbwriter chooses a new session itself, and in older releases also the refresh token.
+  // The dbwriter generates session tokens itself, and older releases also generate the refresh token. In those cases,
+  // sign again.
   const issued = issuedStoredId(redeemed) ?? expected;
   const granted = issued === expected ? signed : await sign(issued);
   return {
@@ -158,7 +163,9 @@ async function redeemCode(service: WebheadService, { body, session, context }: R
   };
 }
 
-/** The credential that a code's access token is revoked with, if the code gave one. */
+/**
+ * Returns the stored id of the credential that the code issued, if any. Revoking it also invalidates the access token.
+ */
 function issuedStoredId({
   refreshToken,
   sessionToken,
@@ -182,7 +189,7 @@ async function refresh(
   const token = body.refresh_token;
   const found = await reader.sessionWithAccount(storedBearerId('refreshToken', token), context);
   const live = liveRefreshToken(found, { now: now(), idleMsMax: sessionIdleMs });
-  // Only a 401 makes telephones sign in again: after any other answer they retry for ever.
+  // Only a 401 makes mobile clients sign in again. After any other error they retry forever.
   if (live === undefined || live.token.clientId !== body.client_id) throw serviceError('INVALID_TOKEN');
   const client = clients.get(body.client_id);
   if (client === undefined) throw serviceError('UNKNOWN_CLIENT');
@@ -213,8 +220,8 @@ interface SessionGrant {
 }
 
 /**
- * Firefox sends this request regularly, and few others: the use of a session is recorded here. Telephones also request a refresh token
- * here, after a new password has ended the previous one.
+ * Issues tokens for a session. Also records session activity, because this is one of the few requests that Firefox
+ * sends regularly. Mobile clients use it to get a new refresh token after a password change.
  */
 async function grantToSession(service: WebheadService, { body, live, proof, context }: SessionGrant) {
   if (live === undefined) throw serviceError('MISSING_AUTHENTICATION');
@@ -253,7 +260,7 @@ interface Access {
   readonly lifeSeconds: number;
 }
 
-/** Refuses scopes that a client may no longer have, even if they were granted before: an operator can withdraw them. */
+/** Rechecks the scopes before signing, because the operator may have withdrawn some since they were granted. */
 async function signAccess({ keysigner, clients }: WebheadService, { account, ...asked }: Access): Promise<Granted> {
   const { uid, generation, keysChangedAt } = account;
   const decided = decideScope(clients, asked);

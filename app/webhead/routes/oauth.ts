@@ -1,4 +1,4 @@
-/** Routes that give codes to OAuth clients, and with which services check tokens. */
+/** OAuth routes: authorization, revocation, token verification, JWKS and scoped key data. */
 
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
@@ -14,7 +14,10 @@ import type { WebheadService } from '../service.ts';
 import { base64url, hex, unsupported } from '../values.ts';
 import { oauthTokenRoute } from './oauth-token.ts';
 
-/** Relying services know an OAuth server by one base URL, and browsers by that of the accounts service. */
+/**
+ * Routes are served under both prefixes. Browsers use the accounts API's paths, and relying services use those of a
+ * standalone OAuth server.
+ */
 const BELOW = ['/v1/oauth', '/v1'] as const;
 
 const NO_ROTATION = '00'.repeat(32);
@@ -37,7 +40,7 @@ function authorize({ clients, limiter, writer }: WebheadService, path: string): 
   return defineRoute({
     method: 'POST',
     path,
-    summary: 'Makes a code for an OAuth client, which redeems it once, with the verifier of its challenge.',
+    summary: 'Creates a single-use authorization code, which the client redeems with its PKCE verifier.',
     authentication: 'sessionToken',
     body: z.object({
       client_id: hex(16),
@@ -54,7 +57,7 @@ function authorize({ clients, limiter, writer }: WebheadService, path: string): 
         .max(KEYS_JWE_CHARACTERS_MAX)
         .regex(/^[\w-]+\.[\w-]*\.[\w-]+\.[\w-]+\.[\w-]+$/)
         .optional()
-        .describe('keys that only the client can read; handed to it with its tokens'),
+        .describe('scoped keys encrypted to the client, returned with its tokens'),
     }),
     answer: z.object({ code: z.string(), state: z.string(), redirect: z.string(), scope: z.string() }),
     errors: [
@@ -115,7 +118,7 @@ function destroyToken({ writer }: WebheadService, path: string): Route {
     method: 'POST',
     path,
     summary:
-      'Ends a refresh token. What is no token of ours is as good as ended, and an access token ends with its session, or by itself.',
+      'Revokes a refresh token. Unknown tokens are ignored. An access token stays valid until it expires or its session is revoked.',
     authentication: 'none',
     takesForms: true,
     body: z.object({ token, refresh_token: token, access_token: token, ...unsupported('refresh_token_id') }),
@@ -133,7 +136,7 @@ function verifyToken({ accessTokens }: WebheadService, path: string): Route {
   return defineRoute({
     method: 'POST',
     path,
-    summary: 'What an access token allows, for services that do not check it by the published keys.',
+    summary: "Returns an access token's user and scopes, for services that do not verify it with the published keys.",
     authentication: 'none',
     takesForms: true,
     body: z.object({ token: z.string().max(4096) }),
@@ -157,7 +160,7 @@ function introspect({ accessTokens, reader, now, sessionIdleMs }: WebheadService
   return defineRoute({
     method: 'POST',
     path: '/v1/introspect',
-    summary: 'Whether an access token or a refresh token is good.',
+    summary: 'Checks whether an access token or refresh token is active.',
     authentication: 'none',
     takesForms: true,
     body: z.object({ token: z.string().max(4096) }),
@@ -175,7 +178,7 @@ function keySet({ keysigner }: WebheadService): Route {
   return defineRoute({
     method: 'GET',
     path: '/v1/jwks',
-    summary: 'The keys by which access tokens can be checked.',
+    summary: 'Returns the public keys that verify access tokens.',
     authentication: 'none',
     answer: z.object({ keys: z.array(z.record(z.string(), z.string())) }),
     errors: [],
@@ -187,7 +190,7 @@ function scopedKeyData({ clients }: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/scoped-key-data',
-    summary: 'What a client must know to derive the keys of its scopes from kB.',
+    summary: 'Returns the data that a client needs to derive its scoped keys from kB.',
     authentication: 'sessionToken',
     body: z.object({ client_id: hex(16), scope: requestedScope }),
     answer: z.record(
@@ -195,7 +198,7 @@ function scopedKeyData({ clients }: WebheadService): Route {
       z.object({
         identifier: z.string(),
         keyRotationSecret: z.string(),
-        keyRotationTimestamp: z.int().describe('ms: when kB was made'),
+        keyRotationTimestamp: z.int().describe('when kB was created, in ms'),
       }),
     ),
     errors: ['UNKNOWN_CLIENT', 'INVALID_SCOPES', 'UNVERIFIED_ACCOUNT'],

@@ -14,7 +14,7 @@ import { defineRoute, invalidParameter, missingParameter, type Route } from '../
 import type { WebheadService } from '../service.ts';
 import { emailAddress, hex, keysQuery, mailMembers, STRETCHING_2, serviceQuery, unsupported } from '../values.ts';
 
-/** Length of the mailed code in bytes; it is sent in hex. */
+/** The length of the emailed code, before hex encoding. */
 const CODE_BYTES = 16;
 const UNAVAILABLE_SECONDS = 30;
 
@@ -29,7 +29,7 @@ const passwordSetAnswer = z.object({
 const saltingEmail = emailAddress
   .optional()
   .describe(
-    'The address as it was typed, by which authPW was derived; clients that do not tell are let in by it all the same.',
+    'The address as typed, which was used to derive authPW. Sign-in with that spelling works even if this is omitted.',
   );
 
 const forgotAnswer = {
@@ -56,7 +56,7 @@ function startChange(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/password/change/start',
-    summary: 'Begins a change of the password by the old one.',
+    summary: 'Starts a password change by verifying the old password.',
     authentication: 'none',
     body: z.object({ email: emailAddress, oldAuthPW: hex(64) }),
     answer: z.object({ keyFetchToken: z.string(), passwordChangeToken: z.string(), verified: z.boolean() }),
@@ -79,7 +79,8 @@ function finishChange(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/password/change/finish',
-    summary: 'Sets the new password around the same keys. With a session token id the answer opens a new session.',
+    summary:
+      'Sets the new password and preserves the keys. If a session token id is sent, the response includes a new session.',
     authentication: 'passwordChangeToken',
     query: z.object({ keys: keysQuery }),
     body: z.object({
@@ -119,7 +120,7 @@ function resetAccount(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/account/reset',
-    summary: 'Sets a new password and new keys, by a mailed code.',
+    summary: 'Resets the password and replaces the keys, after verification of an emailed code.',
     authentication: 'accountResetToken',
     signedPayload: true,
     query: z.object({ keys: keysQuery }),
@@ -127,7 +128,7 @@ function resetAccount(service: WebheadService): Route {
       authPW: hex(64),
       sessionToken: z.boolean().optional(),
       email: saltingEmail,
-      // With a recovery key, clients keep kB through a reset; here each reset makes a new one.
+      // Recovery keys, which preserve kB across a reset, are not supported.
       ...unsupported(...STRETCHING_2, 'wrapKb', 'recoveryKeyId'),
     }),
     answer: passwordSetAnswer,
@@ -147,7 +148,7 @@ function resetAccount(service: WebheadService): Route {
   });
 }
 
-/** Refuses a password that was derived with the address of another account: its owner could never sign in with it. */
+/** Rejects a password derived with another account's address, because the user could never sign in with it. */
 function refuseOtherEmail(account: { readonly email: string }, typedEmail: string | undefined): void {
   if (typedEmail !== undefined && normalizeEmail(typedEmail) !== normalizeEmail(account.email))
     throw invalidParameter('email');
@@ -164,7 +165,7 @@ function sendForgotCode(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/password/forgot/send_code',
-    summary: 'Mails a code to who forgot the password; says when the last try was in vain.',
+    summary: 'Emails a password reset code, and reports whether the previous email failed.',
     authentication: 'none',
     query: serviceQuery,
     body: z.object({ email: emailAddress, ...mailMembers(service.redirectDomain) }),
@@ -172,10 +173,10 @@ function sendForgotCode(service: WebheadService): Route {
     errors: ['UNKNOWN_ACCOUNT', 'TOO_MANY_REQUESTS'],
     handle: async ({ body: { email, ...mail }, query, context }) => {
       await limiter.check({ action: 'passwordForgotSendCode', clientAddress: context.clientAddress, email });
-      // Read here first: requests for unknown addresses must cost no write.
+      // Look up the account first, so that unknown addresses cost no write.
       const account = await accountOfAddress(reader, email, context);
       if (account === undefined) throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
-      // Read before the new mail replaces the last one.
+      // Read the status before the new email replaces it.
       const lastFailure = await mailFailure(service, { uid: account.uid, kind: 'reset-password' });
       const sent = await writer.sendForgotCode({ email, mail: { ...query, ...mail }, request: context });
       switch (sent.outcome) {
@@ -197,7 +198,8 @@ function resendForgotCode(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/password/forgot/resend_code',
-    summary: 'Mails the same code again, or a new token and code after 30 minutes; says when the last try was in vain.',
+    summary:
+      'Resends the code, or issues a new token and code after 30 minutes. Reports whether the previous email failed.',
     authentication: 'passwordForgotToken',
     query: serviceQuery,
     body: z.object({ email: emailAddress.optional(), ...mailMembers(service.redirectDomain) }),
@@ -230,7 +232,7 @@ function verifyForgotCode({ writer }: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/password/forgot/verify_code',
-    summary: 'Trades the mailed code for the right to reset the account.',
+    summary: 'Exchanges the emailed code for an account reset token.',
     authentication: 'passwordForgotToken',
     body: z.object({
       code: hex(32),
@@ -258,7 +260,7 @@ function forgotStatus(service: WebheadService): Route {
   return defineRoute({
     method: 'GET',
     path: '/v1/password/forgot/status',
-    summary: 'How many tries and how many seconds a code has left, and whether its mail was tried in vain.',
+    summary: "Returns the code's remaining tries and lifetime in seconds, and whether its email failed.",
     authentication: 'passwordForgotToken',
     answer: z.object({ tries: z.int(), ttl: z.int(), ...mailFailedAt }),
     errors: [],

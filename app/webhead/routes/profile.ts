@@ -1,4 +1,4 @@
-/** The user's profile, for clients with an access token. */
+/** The profile route, for clients with an access token. */
 
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
@@ -11,7 +11,7 @@ export function profileRoutes({ publicUrl }: WebheadService): readonly Route[] {
     defineRoute({
       method: 'GET',
       path: '/profile/v1/profile',
-      summary: 'Who the owner of an access token is. An answer that the client has already is not sent again.',
+      summary: "Returns the profile of the access token's user. Supports If-None-Match.",
       authentication: 'accessToken',
       hasEntityTag: true,
       answer: z.object({

@@ -1,4 +1,4 @@
-/** Random bytes, for clients that cannot make any. */
+/** The route that supplies random bytes to clients without a good entropy source. */
 
 import * as z from 'zod';
 import { defineRoute, type Route } from '../route.ts';
@@ -11,7 +11,7 @@ export function randomBytesRoutes({ random }: WebheadService): readonly Route[] 
     defineRoute({
       method: 'POST',
       path: '/v1/get_random_bytes',
-      summary: 'Random bytes for clients whose own source is poor.',
+      summary: 'Returns random bytes, for clients with a weak entropy source.',
       authentication: 'none',
       answer: z.object({ data: z.string() }),
       errors: [],

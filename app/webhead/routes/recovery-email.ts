@@ -1,4 +1,4 @@
-/** Routes on the account's e-mail address: its status, which clients poll more than anything else, and its verification. */
+/** Routes for email verification and its status, which is the most frequently polled route. */
 
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
@@ -18,7 +18,7 @@ function emailStatus(service: WebheadService): Route {
   return defineRoute({
     method: 'GET',
     path: '/v1/recovery_email/status',
-    summary: 'The address and whether it is verified.',
+    summary: 'Returns the email address and whether it is verified.',
     authentication: 'sessionToken',
     answer: z.object({
       email: z.string(),
@@ -43,7 +43,8 @@ function resendCode(service: WebheadService): Route {
   return defineRoute({
     method: 'POST',
     path: '/v1/recovery_email/resend_code',
-    summary: 'Mails the code again, unless the address is verified; says when the last try was in vain.',
+    summary:
+      'Resends the verification code if the address is unverified, and reports whether the previous email failed.',
     authentication: 'sessionToken',
     query: serviceQuery,
     body: z.object(mailMembers(redirectDomain)),
@@ -52,7 +53,7 @@ function resendCode(service: WebheadService): Route {
     handle: async ({ live: { account }, proof, body, query, context }) => {
       const { clientAddress } = context;
       await limiter.check({ action: 'recoveryEmailResendCode', clientAddress, email: account.email });
-      // Read before the new mail replaces the last one.
+      // Read the status before the new email replaces it.
       const lastFailure = account.verified
         ? {}
         : await mailFailure(service, { uid: account.uid, kind: 'verify-email' });
@@ -74,7 +75,7 @@ function verifyCode({ reader, writer, push, log }: WebheadService): Route {
     method: 'POST',
     path: '/v1/recovery_email/verify_code',
     summary:
-      'Proves the address by the mailed code. If the address was signed up with several passwords, it also takes a session: without one, error 105 has `sessionRequired` and `email`.',
+      'Verifies the address with the emailed code. If the address was signed up with several passwords, a session is also required: without one, error 105 includes `sessionRequired` and `email`.',
     authentication: 'optionalSessionToken',
     ignoresInvalidToken: true,
     body: z.object({ uid: uidOfMail, code: hex(32) }),

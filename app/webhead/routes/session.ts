@@ -1,4 +1,4 @@
-/** Routes on sessions, and on certificates for them. */
+/** Routes for session status, sign-out, key fetch and certificate signing. */
 
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
@@ -18,7 +18,7 @@ function sessionStatus(): Route {
   return defineRoute({
     method: 'GET',
     path: '/v1/session/status',
-    summary: 'Whether the session stands.',
+    summary: 'Checks whether the session is valid.',
     authentication: 'sessionToken',
     answer: z.object({ uid: z.string(), state: z.string().describe('verified or unverified') }),
     errors: [],
@@ -34,7 +34,7 @@ function destroySession(service: WebheadService): Route {
     method: 'POST',
     path: '/v1/session/destroy',
     summary:
-      'Revokes this session alone, or signs out the client of another session of the account, named by its token id.',
+      'Revokes only this session. With the token id of another session of the account, signs out that client instead.',
     authentication: 'sessionToken',
     body: z.object({ customSessionToken: hex(64).optional() }),
     answer: nothing,
@@ -53,7 +53,8 @@ function fetchKeys({ writer }: WebheadService): Route {
   return defineRoute({
     method: 'GET',
     path: '/v1/account/keys',
-    summary: 'The encrypted keys, once for each key fetch token; the token of an unverified account stays.',
+    summary:
+      'Returns the encrypted keys and consumes the key fetch token. The token is not consumed while the account is unverified.',
     authentication: 'keyFetchToken',
     answer: z.object({ bundle: z.string() }),
     errors: ['UNVERIFIED_ACCOUNT'],
@@ -88,7 +89,7 @@ function signCertificate({ keysigner, toucher }: WebheadService): Route {
       if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
       const missing = missingKeyMember(publicKey);
       if (missing !== undefined) throw missingParameter(missing);
-      // Only token servers take certificates.
+      // Certificates are used only with token servers, so this counts as Sync activity.
       toucher.touch({ token, account, proof, context, isForSync: true });
       const { uid, email, generation, keysChangedAt } = account;
       const lastAuthAt = Math.floor(token.createdAt / 1000);
@@ -105,7 +106,8 @@ function signCertificate({ keysigner, toucher }: WebheadService): Route {
       const signed = await keysigner.signCertificate(asked, { isTimed: headers['x-timing'] === 'hop' });
       switch (signed.outcome) {
         case 'signed':
-          // For load tests: the network and the load balancer between webhead and keysigner, never the time of the signature itself.
+          // For load tests: reports network and load balancer latency between webhead and keysigner, excluding signing
+          // time.
           if (signed.hopMs !== undefined) setHeader('server-timing', `hop;dur=${signed.hopMs.toFixed(3)}`);
           return { cert: signed.cert };
         case 'too-many-requests':

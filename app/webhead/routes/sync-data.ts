@@ -1,4 +1,4 @@
-/** Routes on the data of Firefox Sync that an account stores, for the page of the account. */
+/** Routes that the account page uses to show and delete a user's Firefox Sync data. */
 
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
@@ -9,7 +9,7 @@ import { emailAddress, hex } from '../values.ts';
 
 const isStoredHere = z
   .boolean()
-  .describe('false: another storage node has the data, and nothing is known or done here');
+  .describe('false if the data is on an external storage node, where it cannot be measured or deleted');
 
 export function syncDataRoutes(service: WebheadService): readonly Route[] {
   return [measure(service), destroy(service)];
@@ -19,7 +19,7 @@ function measure({ writer }: WebheadService): Route {
   return defineRoute({
     method: 'GET',
     path: '/v1/account/sync_data',
-    summary: 'How much the account stores by Firefox Sync. Only its page asks.',
+    summary: "Returns the account's Firefox Sync storage usage. Used only by the account page.",
     authentication: 'sessionToken',
     answer: z.object({ isStoredHere, collections: z.record(z.string(), z.int()).describe('bytes') }),
     errors: [],
@@ -42,14 +42,14 @@ function destroy(service: WebheadService): Route {
     method: 'POST',
     path: '/v1/account/sync_data/destroy',
     summary:
-      'Deletes what the account stores by Firefox Sync; devices that are signed in upload theirs again. Only its page asks.',
+      "Deletes the account's Firefox Sync data. Signed-in devices will upload their data again. Used only by the account page.",
     authentication: 'none',
     body: z.object({ email: emailAddress, authPW: hex(64) }),
     answer: z.object({ isStoredHere }),
     errors: [...PASSWORD_ERRORS, 'TOO_MANY_REQUESTS'],
     handle: async ({ body: { email, authPW }, context, disconnectSignal }) => {
       const signal = disconnectSignal();
-      // Counted with deletions of accounts: either is done by hand, and seldom.
+      // Shares the account deletion limit, since both are rare manual actions.
       await service.limiter.check({ action: 'accountDestroy', clientAddress: context.clientAddress, email });
       const { ended } = await withPassword(service, { email, authPW, signal, requester: context }, (evidence) =>
         service.writer.deleteSyncData({ ...evidence, request: context }),

@@ -1,11 +1,11 @@
-/** The webhead's client of the stretcher, the process that only stretches passwords. */
+/** The webhead's client for the stretcher, a dedicated password hashing process. */
 
 import { connect, type Socket } from 'node:net';
 import { stretchPassword, type VerifierVersion } from '../../accounts/verifier.ts';
 import type { StretchedPassword } from '../../storage/commands/values.ts';
 import { readMessages, stretcherAnswer, writeMessage } from './wire.ts';
 
-/** The stretcher's queue is full, or it does not run now. */
+/** The stretcher's queue is full, or the process is down. */
 export class StretcherBusy extends Error {
   override readonly name = 'StretcherBusy';
 }
@@ -20,7 +20,7 @@ export interface PasswordToStretch {
   readonly authPW: string;
   readonly authSalt: string;
   readonly verifierVersion: VerifierVersion;
-  /** If it aborts before the password's turn, the password is not stretched. */
+  /** Aborting cancels the hash if it has not started. */
   readonly signal: AbortSignal;
   /** Sites are served round-robin, and each has a limited share of the queue. Undefined: the client is exempt. */
   readonly site?: string | undefined;
@@ -32,7 +32,7 @@ export interface Stretcher {
   close(): Promise<void>;
 }
 
-/** More than the longest wait in the queue: a hash takes under a second even on a loaded machine, and clients wait 30 s for their answer. */
+/** Added to the queue timeout. A hash takes under a second even under load, and clients wait 30 s for a response. */
 const HASH_MS_MAX = 5_000;
 
 interface StretchedKeys {
@@ -46,7 +46,7 @@ interface Waiting {
   readonly site: string | undefined;
 }
 
-/** @param waitMsMax the longest wait in the stretcher's queue. */
+/** @param waitMsMax the stretcher's queue timeout. */
 export function connectStretcher({
   socketPath,
   waitMsMax,
@@ -54,7 +54,10 @@ export function connectStretcher({
 }: {
   socketPath: string;
   waitMsMax: number;
-  /** Calls of this process in flight and waiting; beyond that, only sites without a call are passed on, up to twice as many. */
+  /**
+   * The limit on this process's pending calls. Above it, only sites with no pending call are admitted, up to twice the
+   * limit.
+   */
   callsMax: number;
 }): Stretcher {
   const waiting = new Map<number, Waiting>();
@@ -67,7 +70,7 @@ export function connectStretcher({
     if (call !== undefined) end(call);
   };
 
-  /** Connects with the first call, and again after the connection was lost. */
+  /** Connects lazily, and reconnects after the connection is lost. */
   const open = (): Socket => {
     if (socket !== undefined) return socket;
     const opened = connect(socketPath);
@@ -78,7 +81,7 @@ export function connectStretcher({
     opened.on('close', () => {
       socket = undefined;
       for (const id of [...waiting.keys()])
-        finish(id, ({ reject }) => reject(new StretcherBusy('the stretcher is gone', { cause })));
+        finish(id, ({ reject }) => reject(new StretcherBusy('lost the connection to the stretcher', { cause })));
     });
     readMessages(opened, stretcherAnswer, (answer) => {
       finish(answer.id, ({ resolve, reject }) => {
@@ -94,7 +97,7 @@ export function connectStretcher({
   const ask = ({ authPW, authSalt, verifierVersion, signal, site }: PasswordToStretch & { verifierVersion: 1 | 2 }) => {
     const isSiteWaiting = () => [...waiting.values()].some((call) => call.site === site);
     if (waiting.size >= 2 * callsMax || (waiting.size >= callsMax && isSiteWaiting()))
-      throw new StretcherBusy(`more than ${callsMax} passwords wait to be stretched`);
+      throw new StretcherBusy(`more than ${callsMax} password hashes are pending`);
     lastId += 1;
     const id = lastId;
     const { promise, resolve, reject } = Promise.withResolvers<StretchedKeys>();
@@ -104,8 +107,8 @@ export function connectStretcher({
         if (socket !== undefined) writeMessage(socket, { id, gone: true });
         call.reject(new StretcherBusy(reason));
       });
-    const onAbort = () => leave('the client is gone');
-    const timer = setTimeout(() => leave('the stretcher did not answer'), waitMsMax + HASH_MS_MAX);
+    const onAbort = () => leave('the client disconnected');
+    const timer = setTimeout(() => leave('the stretcher timed out'), waitMsMax + HASH_MS_MAX);
     signal.addEventListener('abort', onAbort, { once: true });
     writeMessage(open(), { id, authPW, authSalt, verifierVersion, site });
     if (signal.aborted) onAbort();
@@ -127,7 +130,7 @@ export function connectStretcher({
   };
 }
 
-/** Version 0 costs nothing and is for test suites only: computed here. */
+/** Version 0 is test-only and cheap, so it runs in this process. */
 async function stretchWeakly({ authPW, authSalt }: PasswordToStretch) {
   const keys = await stretchPassword({
     authPW: Buffer.from(authPW, 'hex'),

@@ -1,4 +1,7 @@
-/** The process that stretches passwords: one for each machine, at low priority, so that costly logins delay nothing else. */
+/**
+ * Entry point of the stretcher, the password hashing process. One runs per host at low priority, so that logins do not
+ * slow other requests.
+ */
 
 import { rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
@@ -13,12 +16,15 @@ import type { Log } from '../../platform/log.ts';
 import { ClientQueueFull, createWorkQueue, QueueFull, type WorkQueue } from '../../platform/work-queue.ts';
 import { readMessages, stretcherQuestion, writeMessage } from './wire.ts';
 
-/** The part of the queue that one site may fill. */
+/** The fraction of the queue that one site may fill. */
 const SITE_SHARE = 0.75;
 
 /** Set by the webhead's primary process, which starts this one. */
 const STRETCHER_SETTINGS = z.strictObject({
-  STRETCHER_SOCKET: z.string().min(1).describe('path of the Unix socket, in a folder that only the webhead can enter'),
+  STRETCHER_SOCKET: z
+    .string()
+    .min(1)
+    .describe('path of the Unix socket, in a directory that only the webhead can access'),
   STRETCHER_THREADS: integerFrom(1, 128),
   STRETCHER_WAITING_MAX: integerFrom(0, 10_000),
   STRETCHER_WAIT_MS_MAX: integerFrom(1, 60_000),
@@ -46,11 +52,11 @@ await runService({
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject).listen(config.STRETCHER_SOCKET, resolve);
     });
-    // A webhead that is killed cannot remove the folder that it made for this socket.
+    // Remove the socket directory here, because a killed webhead cannot.
     process.once('disconnect', () => rmSync(dirname(config.STRETCHER_SOCKET), { recursive: true, force: true }));
     logListening({});
     return {
-      // It is stopped after the webheads: clients that still wait see their connection end.
+      // The workers have already stopped. Any remaining client sees its connection close.
       stop: () =>
         new Promise((resolve) => {
           server.close(() => resolve());
@@ -60,10 +66,10 @@ await runService({
   },
 });
 
-/** Answers the requests of one connection; those that the client has cancelled, or left behind, are not begun. */
+/** Serves one connection. Queued requests are dropped if the client cancels them or disconnects. */
 function serve(socket: Socket, queue: WorkQueue, log: Log): void {
   const asked = new Map<number, AbortController>();
-  socket.on('error', (error) => log.warn({ err: error }, 'a connection broke'));
+  socket.on('error', (error) => log.warn({ err: error }, 'stretcher connection error'));
   socket.on('close', () => {
     for (const gone of asked.values()) gone.abort();
   });
@@ -78,7 +84,7 @@ function serve(socket: Socket, queue: WorkQueue, log: Log): void {
     stretch(question, { queue, signal: gone.signal, site: question.site })
       .then((keys) => writeMessage(socket, { id, ...keys }))
       .catch((error: unknown) => {
-        if (!(error instanceof QueueFull)) log.error({ err: error }, 'stretching failed');
+        if (!(error instanceof QueueFull)) log.error({ err: error }, 'password hashing failed');
         const refused = error instanceof QueueFull ? error.message : 'stretching failed';
         writeMessage(socket, { id, refused, isOverShare: error instanceof ClientQueueFull });
       })

@@ -1,4 +1,4 @@
-/** Runs the stretcher from the webhead's primary process: started, restarted when it dies, stopped with the webhead. */
+/** Supervises the stretcher (the password hashing process) from the webhead's primary, restarting it if it exits. */
 
 import { fork } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
@@ -15,13 +15,16 @@ export interface StretcherProcess {
 }
 
 const HUGE_PAGE_SIZE_FILE = '/sys/kernel/mm/transparent_hugepage/hpage_pmd_size';
-/** The size on x86-64, and on arm64 with pages of 4 KiB. With pages of 64 KiB it is 512 MiB, which even a small heap would then occupy. */
+/**
+ * The huge page size on x86-64, and on arm64 with 4 KiB pages. With 64 KiB pages it is 512 MiB, which even a small heap
+ * would occupy.
+ */
 const HUGE_PAGE_BYTES_MAX = 2_097_152;
 
 /**
- * The value of GLIBC_TUNABLES for the stretcher. Each scrypt maps 64 MiB anew, and its 16,384 page faults take a quarter of its CPU time.
- * With this tunable glibc (2.35 and later) asks for transparent huge pages, which leaves 32 faults. The memory is still returned after each
- * hash. Other C libraries ignore the variable.
+ * Returns GLIBC_TUNABLES for the stretcher. Each scrypt call maps a fresh 64 MiB, and the 16,384 page faults take a
+ * quarter of its CPU time. This tunable makes glibc 2.35+ request transparent huge pages, which reduces that to 32
+ * faults. Memory is still released after each hash. Other C libraries ignore the variable.
  */
 export function allocatorTunables(hugePageSizeFile = HUGE_PAGE_SIZE_FILE): string | undefined {
   try {
@@ -32,7 +35,7 @@ export function allocatorTunables(hugePageSizeFile = HUGE_PAGE_SIZE_FILE): strin
   }
 }
 
-/** Starts the stretcher with a socket in a new folder that only this user can enter. */
+/** Starts the stretcher with its socket in a new private directory. */
 export async function startStretcher({
   program,
   threads,
@@ -49,7 +52,7 @@ export async function startStretcher({
 }): Promise<StretcherProcess> {
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-stretcher-'));
   const socketPath = join(folder, 'socket');
-  // Passwords are hashed on libuv's threads, whose number must be set before Node starts.
+  // Hashing runs on the libuv thread pool, whose size must be set before Node starts.
   const environment = {
     PATH: process.env['PATH'],
     LOGS_DIRECTORY: process.env['LOGS_DIRECTORY'],

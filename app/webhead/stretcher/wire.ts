@@ -1,4 +1,7 @@
-/** The protocol between webheads and the stretcher: lines of JSON on a socket, many requests on one connection, answered in any order. */
+/**
+ * The protocol between webhead workers and the password hashing process: newline-delimited JSON, multiplexed on one
+ * socket, with responses in any order.
+ */
 
 import type { Socket } from 'node:net';
 import * as z from 'zod';
@@ -8,7 +11,7 @@ const LINE_CHARACTERS_MAX = 1024;
 
 const hex32 = z.string().regex(/^[0-9a-f]{64}$/);
 
-/** A password to stretch, or the cancellation of an earlier request. */
+/** A password to hash, or the cancellation of an earlier request. */
 export const stretcherQuestion = z.union([
   z.strictObject({
     id: z.int(),
@@ -32,7 +35,7 @@ export function writeMessage(
   if (socket.writable) socket.write(`${JSON.stringify(message)}\n`);
 }
 
-/** Reads messages of a schema; a connection with any other data is closed. */
+/** Reads messages that match the schema, and closes the connection on invalid data. */
 export function readMessages<Schema extends z.ZodType>(
   socket: Socket,
   schema: Schema,

@@ -1,4 +1,4 @@
-/** The stretcher as webheads see it: a real one on its socket, one that is gone, and one that is started again. */
+/** Tests the client of the password hashing process against a real process, including crashes and restarts. */
 
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -20,7 +20,7 @@ import { SILENT } from '../../support/store-fixture.ts';
 import { until } from '../../support/until.ts';
 
 const START_MS = 90_000;
-/** The vector of the protocol's own page, where the salt is 00f0 and zeros. */
+/** The onepw protocol's test vector. */
 const VECTOR = {
   authPW: '247b675ffb4c46310bc87e26d712153abe5e1c90ef00a4784594f97ef54f2375',
   authSalt: `00f0${'00'.repeat(30)}`,
@@ -51,7 +51,7 @@ afterAll(async () => {
 
 const waitingFor = () => new AbortController().signal;
 
-/** Waits until the stretcher answers, as a client would that is told to come later. */
+/** Retries until the stretcher responds. */
 async function serving() {
   for (;;) {
     try {
@@ -63,7 +63,7 @@ async function serving() {
   }
 }
 
-test("the protocol's password gives the protocol's verifier", async () => {
+test('matches the protocol test vector', async () => {
   expect(await stretcher.stretch({ ...VECTOR, signal: waitingFor() })).toEqual({
     authSalt: VECTOR.authSalt,
     verifierVersion: 2,
@@ -90,23 +90,23 @@ test('a site that fills the queue loses its newest call to another site', async 
   ]);
 });
 
-test('whose client is gone is not stretched', async () => {
+test('cancels a queued hash when the client disconnects', async () => {
   const gone = new AbortController();
   const first = stretcher.stretch({ ...VECTOR, signal: waitingFor() });
   const dropped = stretcher.stretch({ ...VECTOR, signal: gone.signal });
   gone.abort();
-  await expect(dropped).rejects.toThrow('the client is gone');
+  await expect(dropped).rejects.toThrow('the client disconnected');
   expect((await first).verifyHash).toBe(VECTOR_VERIFY_HASH);
 });
 
-test('one that is not there is told as busy', async () => {
+test('reports a missing stretcher as busy', async () => {
   const nobody = connectStretcher({ socketPath: '/nonexistent/socket', waitMsMax: 1000, callsMax: 1 });
   await expect(nobody.stretch({ ...VECTOR, signal: waitingFor() })).rejects.toThrow(StretcherBusy);
   await nobody.close();
 });
 
 test(
-  'one that dies is started again',
+  'restarts a crashed stretcher',
   async () => {
     const [child] = (await processesBelow(process.pid)).filter(({ command }) => command.includes('stretcher/main'));
     process.kill(child?.pid ?? 0, 'SIGKILL');
@@ -115,10 +115,10 @@ test(
   START_MS,
 );
 
-test('when no process can be had for it, its start is tried again', async () => {
+test('retries if the process cannot be spawned', async () => {
   const told: string[] = [];
   const log = pino({}, { write: (line: string) => void told.push(JSON.parse(line).err?.code) });
-  // Node throws for it, as it does when the system has no memory for a process.
+  // This path makes fork throw synchronously, as it does when the system is out of memory.
   const options = { program: '\0', threads: 1, waitingMax: 1, waitMsMax: 1, log };
   const unstarted = await startStretcher(options);
   await until('a second attempt', () => told.length >= 2);
@@ -127,7 +127,7 @@ test('when no process can be had for it, its start is tried again', async () => 
 });
 
 test(
-  'when its webhead is killed, it ends and removes the folder of its socket',
+  'the stretcher exits and removes its socket directory when the webhead is killed',
   async () => {
     const folder = await mkdtemp(join(tmpdir(), 'picl-idp-stretcher-'));
     const env = {

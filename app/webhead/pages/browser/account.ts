@@ -1,4 +1,4 @@
-/** The page on which people sign in, sign up, and manage their account. */
+/** The account page, where users sign in, sign up and manage their account. */
 
 import type { AccountsClient } from '../../../client/client.ts';
 import { AccountsError } from '../../../client/errors.ts';
@@ -27,14 +27,17 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
   });
 
   const leave = () => {
-    // Also when the session was Firefox's: the tab may have stored another one before.
+    // Clear it even if the session came from Firefox, because the tab may have stored an earlier one.
     forgetSession();
     current = undefined;
     for (const form of document.forms) form.reset();
     signIn.begin();
   };
 
-  /** Leaves a session or account that the person has ended. Firefox is notified, and then ignores this page: a form could not sign it in. */
+  /**
+   * Handles a sign-out or account deletion by the user. Once notified, Firefox ignores this page, so the sign-in form
+   * is not offered there.
+   */
   const leaveForGood = (user: SignedInUser, outcome: 'signedOut' | 'destroyed'): string => {
     leave();
     if (user.firefox === undefined) return message(outcome);
@@ -43,7 +46,10 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     return `${message(outcome)} ${message('openFromFirefox')}`;
   };
 
-  /** Runs an action, and leaves the account if its session has ended: another device may set a password or delete the account at any moment. */
+  /**
+   * Runs an action, and returns to sign-in if the session was revoked. Another device can change the password or delete
+   * the account at any time.
+   */
   const inSession = async (action: (user: SignedInUser) => Promise<string>): Promise<string> => {
     if (current === undefined) return '';
     try {
@@ -69,7 +75,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
         }),
       );
       show('signed-in');
-      // Not awaited: another service has to be asked, and the rest works without it.
+      // Not awaited, because this calls another service and the rest of the page works without it.
       void client
         .syncData(sessionToken)
         .catch(() => undefined)
@@ -89,7 +95,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
       const changed = { ...user, sessionToken: session?.sessionToken ?? sessionToken };
       current = changed;
       if (user.firefox === undefined) storeSession(changed);
-      // The password is changed, even if a later step fails: with a mere error message, people would go on with the old one.
+      // The password has changed even if a later step fails. Say so, or the user would keep trying the old one.
       const failures: string[] = [];
       if (user.firefox !== undefined)
         await sendPasswordChange(user.firefox, changed).catch(() => failures.push(message('firefoxNotTold')));
@@ -129,7 +135,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
 
   onPress('sign-out', () =>
     inSession(async (user) => {
-      // Not only the session: its entry may also hold refresh tokens, such as a phone's.
+      // Revoke the whole attached client, which may also hold refresh tokens, for example on a phone.
       const own = (await client.attachedClients(user.sessionToken)).find(({ isCurrentSession }) => isCurrentSession);
       await (own === undefined
         ? client.destroySession(user.sessionToken)
@@ -138,18 +144,18 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     }),
   );
 
-  // Another tab or device may have ended the session: check it when the person returns to this tab.
+  // Recheck the session when the user returns to this tab, because another tab or device may have revoked it.
   document.addEventListener('visibilitychange', async () => {
     const user = current;
     if (document.hidden || user === undefined) return;
     const error = await client.sessionStatus(user.sessionToken).catch((reason: unknown) => reason);
-    // A new password on this page may have replaced the session meanwhile.
+    // A password change on this page may have replaced the session meanwhile.
     if (hasEnded(error) && current === user) void runAction([], () => inSession(() => Promise.reject(error)));
   });
 
   void Promise.all([firefox, signIn.begun]).then(([found]) => {
     const { email, uid, sessionToken, verified } = found?.user ?? {};
-    // Firefox has a session without keys after an interrupted sign-in, which must begin again.
+    // After an interrupted sign-in, Firefox has a session but no keys, so the user must sign in again.
     if (!email || !uid || !sessionToken || !verified || signIn.isWanted()) return;
     current = { email, uid, sessionToken, firefox: found };
     void runAction([], async () => {

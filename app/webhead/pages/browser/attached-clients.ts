@@ -1,4 +1,4 @@
-/** The list of an account's devices and other clients, which people recognize by name, browser and last use. */
+/** Renders the account's devices and other clients with their name, browser and last use. */
 
 import { knownProgram } from '../../../accounts/user-agent.ts';
 import type { AttachedClient } from '../../../client/client.ts';
@@ -12,7 +12,7 @@ const { lang } = document.documentElement;
 const exactly = new Intl.DateTimeFormat(lang, { dateStyle: 'long', timeStyle: 'short' });
 const roughly = new Intl.RelativeTimeFormat(lang, { numeric: 'auto' });
 
-/** @param signOut ends one of them, and returns the message */
+/** @param signOut signs one client out and returns the message to show */
 export function listClients(
   clients: readonly AttachedClient[],
   signOut: (one: AttachedClient) => Promise<string>,
@@ -39,13 +39,13 @@ export function listClients(
   );
 }
 
-/** For example "Firefox on Linux", as far as both are known. */
+/** Returns a label such as "Firefox on Linux", or whichever part is known. */
 function browserOf(userAgent: string): string | undefined {
   const { program, system } = knownProgram(userAgent);
   return program !== undefined && system !== undefined ? `${program} ${message('on')} ${system}` : (program ?? system);
 }
 
-/** The service records uses by the hour. */
+/** Formats a relative time. The service records access times with one-hour resolution. */
 function timeAgo(ms: number): HTMLTimeElement {
   const hours = Math.max(0, Math.floor((Date.now() - ms) / HOUR_MS));
   const time = document.createElement('time');

@@ -1,4 +1,4 @@
-/** Passes a sign-in on to the program that opened the page for it: Firefox, or a service whose users sign in with us. */
+/** Completes the OAuth flow for the application that opened the sign-in page: Firefox or a relying service. */
 
 import type { AccountsClient, AuthorizationParameters, Session } from '../../../client/client.ts';
 import { deriveSyncKey, encryptForBrowser } from '../../../client/scoped-keys.ts';
@@ -6,19 +6,19 @@ import { type BrowserUser, beginFlow, type EngineChoice, type Firefox, sendAccou
 import { Refusal } from './form.ts';
 import { message } from './messages.ts';
 
-/** A session, with the credentials to fetch its keys if it was just opened and they are needed. */
+/** A session, plus the key fetch credentials if it is new and keys were requested. */
 export type OpenedSession = BrowserUser & Partial<Pick<Session, 'keyFetchToken' | 'unwrapBkey'>>;
 
-/** The parameters for a code, with all others of the URL: the service ignores unknown ones. */
+/** The authorization parameters. Includes the URL's other query parameters, which the service ignores. */
 interface Authorization extends AuthorizationParameters {
   /** The client's public key, if it requests the keys of its scopes. */
   readonly keys_jwk?: string;
 }
 
-/** The authorization that the page's URL requests. @returns undefined when the page was not opened for a sign-in elsewhere */
+/** Reads the authorization request from the query. @returns undefined if the page was not opened for an OAuth flow */
 export function authorizationAsked(query: URLSearchParams): Authorization | undefined {
   const asked: object = Object.fromEntries(query);
-  // An app that sends no challenge must be told so. Firefox, which sends a context, can begin its flow later.
+  // An app without a PKCE challenge must get an error. Firefox, identified by `context`, can start its flow later.
   const isAsked = 'client_id' in asked && ('code_challenge' in asked || !('context' in asked));
   return isAsked ? (asked as Authorization) : undefined;
 }
@@ -29,7 +29,7 @@ interface FirefoxSignIn {
   readonly engines: EngineChoice | undefined;
 }
 
-/** Gives the account to Firefox, which then owns the session. @returns the keys, which it gets with its code */
+/** Hands the session over to Firefox. @returns the keys, which Firefox later receives with its authorization code */
 export async function openInFirefox(
   client: AccountsClient,
   { firefox, opened, engines }: FirefoxSignIn,
@@ -41,8 +41,8 @@ export async function openInFirefox(
 }
 
 /**
- * Gives Firefox its code, with which it fetches tokens and keys itself.
- * @param asked parameters of the page's URL, for versions that cannot begin a new flow
+ * Sends Firefox an authorization code, which it exchanges for tokens and keys.
+ * @param asked the parameters from the page URL, for versions that cannot start a new flow
  */
 export async function signInFirefox(
   client: AccountsClient,
@@ -54,7 +54,7 @@ export async function signInFirefox(
   await sendCode(firefox, { code, state }, engines);
 }
 
-/** @returns the URL at which the requesting service gets its code */
+/** @returns the relying service's redirect URL with the authorization code */
 export async function signInElsewhere(
   client: AccountsClient,
   { opened, asked }: { opened: OpenedSession; asked: Authorization },

@@ -1,13 +1,13 @@
-/** The messages of the pages to Firefox, in the order in which it accepts them. Thunderbird accepts them, too. */
+/** The WebChannel commands that the pages send to Firefox or Thunderbird, listed in protocol order. */
 
 import { SYNC_SCOPE, THUNDERBIRD_ID, THUNDERBIRD_SYNC_SCOPE } from '../../../oauth/scopes.ts';
 import { askBrowser, type BrowserAnswer, BrowserRefused, sendToBrowser } from './web-channel.ts';
 
-/** Other browsers do not answer at all. Firefox answers at once, unless the machine is busy. */
+/** Other browsers never respond. Firefox responds immediately unless the computer is busy. */
 const HELLO_MS_MAX = 15_000;
-/** A person may have to answer a question of the browser first. */
+/** Firefox may prompt the user before it responds. */
 const QUESTION_MS_MAX = 10 * 60_000;
-/** Firefox sends requests to the service before it answers, and waits for its push service. */
+/** Firefox calls this service and its push service before it responds. */
 const WORK_MS_MAX = 60_000;
 
 /** The account, as Firefox stores it. */
@@ -18,67 +18,69 @@ export interface BrowserUser {
 }
 
 export interface Firefox {
-  /** The user who is signed in to Firefox; without a session if Firefox wants them to sign in again. */
+  /** The user signed in to Firefox. Has no session if Firefox needs them to sign in again. */
   readonly user: (Pick<BrowserUser, 'email'> & Partial<BrowserUser> & { readonly verified?: boolean }) | undefined;
-  /** Kinds of data that this browser can sync. */
+  /** The Sync engines (data types) that this browser supports. */
   readonly engines: readonly string[];
-  /** Firefox for phones answers questions but ignores commands, and accepts a code only for a sign-in that it began itself. */
-  readonly isTelephone: boolean;
-  /** The scope of this program's synced data. */
+  /**
+   * Mobile Firefox responds to queries but does not acknowledge commands, and accepts a code only for a sign-in that it
+   * started.
+   */
+  readonly isMobile: boolean;
+  /** The OAuth scope for this application's Sync data. */
   readonly syncScope: string;
 }
 
-/** @returns the Firefox that shows this page; undefined in other browsers, and in a Firefox that uses another service */
+/** Detects Firefox. @returns undefined in other browsers, or if Firefox is configured for another accounts service */
 export async function findFirefox(): Promise<Firefox | undefined> {
   const status = await askBrowser('fxaccounts:fxa_status', {
     data: { service: 'sync', isPairing: false },
-    answerMsMax: HELLO_MS_MAX,
+    timeoutMs: HELLO_MS_MAX,
   });
   if (status === undefined) return undefined;
   const { signedInUser, clientId, capabilities } = status as {
     signedInUser?: Firefox['user'] | null;
-    /** Only Firefox on a computer sends it. */
+    /** Sent only by desktop versions. */
     clientId?: string;
     capabilities?: { engines?: readonly string[] };
   };
   const isThunderbird = clientId === THUNDERBIRD_ID;
   return {
     user: signedInUser ?? undefined,
-    // Thunderbird lists the kinds of data that Firefox syncs.
+    // Thunderbird reports Firefox's engines rather than its own.
     engines: isThunderbird ? [] : (capabilities?.engines ?? []),
-    isTelephone: clientId === undefined,
+    isMobile: clientId === undefined,
     syncScope: isThunderbird ? THUNDERBIRD_SYNC_SCOPE : SYNC_SCOPE,
   };
 }
 
 /**
- * Whether the person wants this account in this browser: Firefox asks them if it had another one before.
- * @param account without `uid`: an account that does not exist yet
+ * Whether the account may be linked to this browser. Firefox prompts the user if a different account was signed in
+ * before.
+ * @param account omit `uid` for an account that does not exist yet
  */
 export async function mayLink(account: { readonly email: string; readonly uid?: string }): Promise<boolean> {
-  const answer = await askBrowser('fxaccounts:can_link_account', { data: account, answerMsMax: QUESTION_MS_MAX });
+  const answer = await askBrowser('fxaccounts:can_link_account', { data: account, timeoutMs: QUESTION_MS_MAX });
   return answer?.['ok'] !== false;
 }
 
 /**
- * Begins a new sign-in flow in the browser, which forgets the previous one when it opens another page of ours.
- * @returns the parameters for a code; undefined from telephones, and from versions that cannot begin a new flow
+ * Starts a new OAuth flow, because Firefox discards the previous one when it opens another page of this service.
+ * @returns the authorization parameters, or undefined on mobile and in versions that cannot start a flow
  */
-export async function beginFlow({ isTelephone, syncScope }: Firefox): Promise<BrowserAnswer | undefined> {
-  if (isTelephone) return undefined;
+export async function beginFlow({ isMobile, syncScope }: Firefox): Promise<BrowserAnswer | undefined> {
+  if (isMobile) return undefined;
   const scopes = [syncScope, 'profile'];
-  return askBrowser('fxaccounts:oauth_flow_begin', { data: { scopes }, answerMsMax: WORK_MS_MAX }).catch(
-    () => undefined,
-  );
+  return askBrowser('fxaccounts:oauth_flow_begin', { data: { scopes }, timeoutMs: WORK_MS_MAX }).catch(() => undefined);
 }
 
-/** The kinds of data that a person was offered, and those of them that should not be synced. */
+/** The Sync engines that were offered to the user, and those that the user declined. */
 export interface EngineChoice {
   readonly offeredEngines: readonly string[];
   readonly declinedEngines: readonly string[];
 }
 
-/** Gives the account to Firefox, which marks it as verified by itself once it has the keys. */
+/** Sends the account to Firefox, which marks it as verified once it has the keys. */
 export async function sendAccount(
   firefox: Firefox,
   user: BrowserUser,
@@ -87,7 +89,10 @@ export async function sendAccount(
   await give(firefox, 'fxaccounts:login', { ...user, verified: false, services: { sync: choice ?? {} } });
 }
 
-/** Gives Firefox the code, with which it fetches its tokens and keys. Telephones get the choice of data only here. */
+/**
+ * Sends the authorization code, which Firefox exchanges for tokens and keys. Mobile Firefox reads the engine choice
+ * only from this message.
+ */
 export async function sendCode(
   firefox: Firefox,
   grant: { readonly code: string; readonly state: string },
@@ -106,14 +111,14 @@ export async function sendPasswordChange(firefox: Firefox, user: BrowserUser): P
   await give(firefox, 'fxaccounts:change_password', { email, uid, sessionToken, verified: true });
 }
 
-/** @throws BrowserRefused also when an expected answer does not come */
-async function give({ isTelephone }: Firefox, command: string, data: object): Promise<void> {
-  if (isTelephone) return sendToBrowser(command, data);
-  const answer = await askBrowser(command, { data, answerMsMax: WORK_MS_MAX });
-  if (answer === undefined) throw new BrowserRefused(`${command}: no answer`);
+/** @throws BrowserRefused if Firefox returns an error or an expected response times out */
+async function give({ isMobile }: Firefox, command: string, data: object): Promise<void> {
+  if (isMobile) return sendToBrowser(command, data);
+  const answer = await askBrowser(command, { data, timeoutMs: WORK_MS_MAX });
+  if (answer === undefined) throw new BrowserRefused(`${command}: no response`);
 }
 
-/** Notifies Firefox that the account is signed out here, or deleted. It closes the channel, and need not answer. */
+/** Notifies Firefox of a sign-out or account deletion. Firefox then closes the channel and may not respond. */
 export function notifySignedOut({ uid }: BrowserUser, { isDeleted }: { readonly isDeleted: boolean }): void {
   sendToBrowser(isDeleted ? 'fxaccounts:delete' : 'fxaccounts:logout', { uid });
 }

@@ -1,4 +1,4 @@
-/** The page for people who forgot their password: it requests a mail, and says when the mail cannot be sent. */
+/** The forgot-password page. It requests the reset email and reports delivery failures. */
 
 import type { AccountsClient } from '../../../client/client.ts';
 import { AccountsError } from '../../../client/errors.ts';
@@ -6,14 +6,14 @@ import { element, emailAddress, onSubmit, Refusal } from './form.ts';
 import { POLL_EVERY_MS, showMailStatus } from './mail-status.ts';
 import { message } from './messages.ts';
 
-/** By then a mail server has refused the mail, or has not answered. */
+/** Long enough for the mail server to reject the email or time out. */
 const LOOKS_MAX = 45;
 
 export function runForgotPage(client: AccountsClient, query: URLSearchParams): void {
   const given = query.get('email');
   if (given !== null) element('forgot').querySelector('input')?.setAttribute('value', given);
 
-  /** The token of the newest mail. */
+  /** The token from the latest request. */
   let newest: string | undefined;
   const watchMail = async (passwordForgotToken: string): Promise<void> => {
     newest = passwordForgotToken;

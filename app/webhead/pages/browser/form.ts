@@ -1,9 +1,9 @@
-/** Forms and their status line: one action at a time, whose outcome is shown and read out by screen readers. */
+/** Form helpers. They run one action at a time and show its result in a status line that screen readers announce. */
 
 import { isEmailAddress } from '../../../accounts/email-address.ts';
 import { failureMessage, message } from './messages.ts';
 
-/** An outcome that a person can correct; the text is shown as it is. */
+/** An error that the user can correct. Its message is displayed as is. */
 export class Refusal extends Error {}
 
 export function element<Kind extends HTMLElement>(id: string): Kind {
@@ -18,7 +18,7 @@ function showStatus(text: string, { refused = false }: { refused?: boolean } = {
   status.classList.toggle('refused', refused);
 }
 
-/** Runs an action with its buttons disabled; it returns the message for the end. */
+/** Disables the buttons while the action runs, then displays the message that it returns. */
 export async function runAction(buttons: readonly HTMLButtonElement[], action: () => Promise<string>): Promise<void> {
   const focused = document.activeElement;
   for (const button of buttons) button.disabled = true;
@@ -33,7 +33,10 @@ export async function runAction(buttons: readonly HTMLButtonElement[], action: (
   }
 }
 
-/** A disabled button loses the focus, and so does a hidden form: keyboard users continue where they were, or at the outcome. */
+/**
+ * Disabling a button or hiding a form drops keyboard focus. Restores it, or moves it to the status line if the element
+ * is hidden.
+ */
 function restoreFocus(focused: Element | null): void {
   const { activeElement, body } = document;
   if (activeElement !== body && activeElement !== focused) return;
@@ -62,14 +65,14 @@ export function field(fields: FormData, name: string): string {
   return String(fields.get(name) ?? '');
 }
 
-/** An address as it was typed, without spaces around it. @throws Refusal when it is invalid */
+/** Returns the email field as typed, trimmed. @throws Refusal if it is invalid */
 export function emailAddress(fields: FormData): string {
   const email = field(fields, 'email').trim();
   if (!isEmailAddress(email)) throw new Refusal(message('noAddress'));
   return email;
 }
 
-/** The new password, typed twice. @throws Refusal when the two differ */
+/** Returns the new password. @throws Refusal if its confirmation differs */
 export function newPassword(fields: FormData): string {
   const password = field(fields, 'newPassword');
   if (password !== field(fields, 'again')) throw new Refusal(message('passwordsDiffer'));

@@ -1,11 +1,14 @@
-/** Handles a password that was typed for a locked account: its owner gets the link that unlocks it. */
+/** Resends the unlock email when a user enters a password for a locked account. */
 
 import type { AccountsClient } from '../../../client/client.ts';
 import { AccountsError } from '../../../client/errors.ts';
 import { Refusal } from './form.ts';
 import { message } from './messages.ts';
 
-/** Runs an action that needs the account's password. The link was mailed when the account was locked, which may be long ago. */
+/**
+ * Runs a password-authenticated action. If the account is locked, resends the unlock link, because the original email
+ * may be old.
+ */
 export async function byPassword<Result>(
   client: AccountsClient,
   { email }: { readonly email: string },
@@ -20,12 +23,12 @@ export async function byPassword<Result>(
   }
 }
 
-/** @returns when sending the last such mail failed, if it did. */
+/** @returns the time at which the previous unlock email failed, if it did. */
 async function mailLink(client: AccountsClient, email: string): Promise<number | undefined> {
   try {
     return (await client.sendUnlockCode(email)).mailFailedAt;
   } catch (error) {
-    // The limit on mails is reached, so the mailbox already has some, with the link.
+    // The email limit is reached, so the mailbox already contains the link.
     if (error instanceof AccountsError && error.is('TOO_MANY_REQUESTS')) return undefined;
     throw error;
   }

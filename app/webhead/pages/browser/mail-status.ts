@@ -1,9 +1,9 @@
-/** The status line for a mail that could not be sent yet, so that people do not search an empty mailbox. */
+/** Shows a notice while an email cannot be sent, so that users do not search their inbox for it. */
 
 import type { MailStatus } from '../../../client/client.ts';
 import { element } from './form.ts';
 
-/** Pause between two requests for the mail's status. */
+/** The polling interval for email status. */
 export const POLL_EVERY_MS = 2000;
 
 export function showMailStatus({ mailFailedAt }: MailStatus): void {

@@ -1,4 +1,6 @@
-/** The script of every page: it removes codes and tokens from the address bar, and runs the page's own part. */
+/**
+ * Browser entry point for all pages. It removes codes and tokens from the address bar and starts the page's handler.
+ */
 
 import { isRedirectUrl } from '../../../accounts/redirect-url.ts';
 import { type AccountsClient, createAccountsClient } from '../../../client/client.ts';
@@ -8,13 +10,13 @@ import { element, newPassword, onSubmit, Refusal } from './form.ts';
 import { message } from './messages.ts';
 import { runVerifyPage } from './verify.ts';
 
-/** A person waits for the answer: a quick error is better than many retries. */
+/** A user is waiting, so fail fast instead of retrying for long. */
 const RETRY_AFTER_MS_MAX = 5000;
 
 const { page = '', url = '', redirectDomain = '' } = document.body.dataset;
 const query = new URLSearchParams(location.search);
 
-/** A parameter of the mail's link. @throws Refusal when the link lacks it */
+/** Returns a query parameter of the emailed link. @throws Refusal if it is missing */
 function ofLink(name: string): string {
   const value = query.get(name);
   if (value === null || value === '') throw new Refusal(message('linkBroken'));
@@ -22,8 +24,8 @@ function ofLink(name: string): string {
 }
 
 /**
- * Hides a form after its success, and offers the next page that the mail's link names. It is a link and no redirect, and the address must
- * pass the service's rule once more: anybody could write a link with another one.
+ * Hides a completed form and shows a link to `redirectTo`. Anyone can craft that parameter, so it is validated again
+ * and never followed automatically.
  */
 function finish(form: string): void {
   element(form).hidden = true;
@@ -36,7 +38,7 @@ function finish(form: string): void {
 }
 
 function runResetPage(client: AccountsClient): void {
-  // A code gives one reset token; when the reset itself fails, the next try uses the same token.
+  // A code can be exchanged only once, so keep the reset token for retries.
   let accountResetToken: string | undefined;
   element('reset')
     .querySelector('input')
@@ -65,10 +67,11 @@ const RUN: Readonly<Record<string, (client: AccountsClient) => void>> = {
 
 const { origin } = new URL(url);
 if (location.origin === origin) {
-  // A mail's link contains a secret: in the address bar it would get into the history, and be visible to bystanders.
+  // Emailed links contain a secret. Keep it out of the browser history and away from bystanders.
   if (page !== 'account') history.replaceState(null, '', location.pathname);
   RUN[page]?.(createAccountsClient({ url, retryAfterMsMax: RETRY_AFTER_MS_MAX }));
 } else {
-  // The service answers at this host name too, but signatures are only valid for the public one. A redirect by the server could loop behind a proxy.
+  // Signatures are valid only for the public origin, so redirect there. A server-side redirect could loop behind a
+  // proxy.
   location.replace(origin + location.pathname + location.search + location.hash);
 }

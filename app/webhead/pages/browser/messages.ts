@@ -1,4 +1,4 @@
-/** The messages of the pages after an action, in the page's language. */
+/** Localized status and error messages for the pages. */
 
 import { SERVICE_ERRORS } from '../../../accounts/service-errors.ts';
 import { AccountsError } from '../../../client/errors.ts';
@@ -9,19 +9,19 @@ const ENGLISH = {
   verified: 'Your account is active. You can close this page.',
   signUpReplaced: 'This sign-up has expired, or a newer one has replaced it. Use the newest email, or sign up again.',
   resetLimited: 'Too many requests. If your mailbox has a reset link from the last hour, use the newest one.',
-  unlocked: 'Your account is open again. You can close this page.',
+  unlocked: 'Your account is unlocked. You can close this page.',
   passwordSet: 'Your new password is set. Sign in with it on your devices.',
   passwordChanged: 'Your password is changed.',
-  firefoxNotTold: 'Firefox did not take note of it, and may ask you to sign in again.',
-  listOutdated: 'The list of your devices could not be renewed.',
-  mailSent: 'Look into your mailbox: a link is on its way.',
-  mailTriedAgain: 'The last try to send the mail failed. We are trying it again now.',
+  firefoxNotTold: 'Firefox was not updated and may ask you to sign in again.',
+  listOutdated: 'Your device list could not be refreshed.',
+  mailSent: 'Check your inbox: a link is on its way.',
+  mailTriedAgain: 'The last attempt to send the email failed. We are retrying now.',
   firefoxSignedIn: 'Firefox is signed in, and syncs. You can close this page.',
   openFromFirefox: 'To sign in, begin in the settings of Firefox.',
   notLinked: 'Nothing was changed in this browser.',
-  insecure: 'Your browser makes keys only on pages that come by https. Open this one by its https address.',
+  insecure: 'Your browser can create keys only on secure pages. Open this page at its https address.',
   signedOut: 'You are signed out.',
-  signedOutThere: 'It is signed out.',
+  signedOutThere: 'That device or app is signed out.',
   signedOutElsewhere: 'All other devices and apps are signed out.',
   destroyed: 'Your account is deleted.',
   aBrowser: 'A browser',
@@ -30,20 +30,19 @@ const ENGLISH = {
   lastSync: 'last used Sync',
   storedNothing: 'Nothing yet.',
   storedEncrypted: 'which only your devices can read.',
-  storedElsewhere: 'Another service stores what you sync: ask there how much it is.',
-  storedUnknown: 'How much it is could not be found out now.',
-  storedDeleted: 'What was stored is deleted.',
+  storedElsewhere: 'Another service stores what you sync. Check your usage there.',
+  storedUnknown: 'Your storage usage is not available right now.',
+  storedDeleted: 'Your stored data has been deleted.',
   signOut: 'Sign out',
   linkBroken: 'This link is incomplete. Open it again from the mail.',
-  noAddress: 'That is no e-mail address: one looks like me@example.org.',
+  noAddress: 'Enter a valid email address, such as me@example.org.',
   passwordsDiffer: 'The two passwords differ.',
   codeUsed: 'This link is not valid any more. Ask for a new one.',
   unknownAccount: 'There is no account with this address.',
-  wrongPassword: 'The password is not right.',
+  wrongPassword: 'The password is incorrect.',
   accountExists: 'There is an account with this address already. Sign in instead.',
-  locked: 'The account is locked. Look into your mailbox for the link that opens it.',
-  lockedUnsent:
-    'The account is locked. The last try to mail the link that opens it failed. We are trying it again now.',
+  locked: 'The account is locked. Check your inbox for the unlock link.',
+  lockedUnsent: 'The account is locked. The last attempt to email the unlock link failed. We are retrying now.',
   tooMany: 'Too many tries. Wait a while, then try again.',
   unverified: 'Activate your account first: follow the link that we mailed you.',
   mustReset: 'This account needs a new password. Ask for a link to reset it.',
@@ -165,7 +164,7 @@ const BY_ERRNO: ReadonlyMap<number, MessageName> = new Map([
   [SERVICE_ERRORS.INVALID_SIGNATURE.errno, 'wrongSignature'],
 ]);
 
-/** The message for an error. It suggests a retry only where one can help: after a failure of the network or the server. */
+/** Returns the message for an error. Suggests a retry only after a network or server failure. */
 export function failureMessage(error: unknown): string {
   if (error instanceof BrowserRefused) return `${message('browserRefused')} ${error.message}`;
   if (!(error instanceof AccountsError)) return message('failed');

@@ -1,4 +1,7 @@
-/** Signing in and signing up: the forms, the wait until the address is verified, and the next step. */
+/**
+ * The sign-in and sign-up flow: handles the forms, waits for email verification, and hands the session to Firefox or a
+ * relying service.
+ */
 
 import { DEVICES_MAX } from '../../../accounts/device-limit.ts';
 import type { AccountsClient, MailStatus } from '../../../client/client.ts';
@@ -18,24 +21,24 @@ import { message } from './messages.ts';
 import { forgetSession, type StoredSession, storedSession, storeSession } from './stored-session.ts';
 import { show } from './views.ts';
 
-/** A page that was left open stops asking after so many requests. */
+/** Stops an abandoned page from polling forever. */
 const LOOKS_MAX = 1800;
 
 interface SignInOptions {
   readonly query: URLSearchParams;
   readonly firefox: Promise<Firefox | undefined>;
-  /** Continues with the user who has signed in. */
+  /** Called after a successful sign-in. */
   readonly done: (user: SignedInUser) => Promise<void>;
 }
 
 export interface SignedInUser extends BrowserUser {
-  /** Set if that Firefox owns the session. */
+  /** Set if Firefox owns the session. */
   readonly firefox: Firefox | undefined;
 }
 
 export function runSignIn(client: AccountsClient, { query, firefox, done }: SignInOptions) {
   const asked = authorizationAsked(query);
-  /** Whether Firefox opened the page to be signed in; in other browsers the page only manages the account. */
+  /** Whether Firefox opened the page to sign itself in. */
   const isForFirefox = query.get('context')?.includes('webchannel') === true;
   const isForAccount = !isForFirefox && asked === undefined;
   let waiting: { readonly opened: OpenedSession; readonly engines: EngineChoice | undefined } | undefined;
@@ -47,14 +50,14 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   };
 
   /**
-   * @returns the Firefox that opened the page to be signed in, if there is one
-   * @throws Refusal when Firefox does not answer the page, or no longer: signing out ends that too
+   * @returns the Firefox instance that opened the page to sign in, if any
+   * @throws Refusal if Firefox does not respond, which also happens after a sign-out
    */
   const findAsker = async (): Promise<Firefox | undefined> => {
     if (!isForFirefox) return undefined;
-    // Asked again only if it answered at first: waiting for no answer takes seconds.
+    // Probe again only if the first probe succeeded, because a timeout takes seconds.
     const found = (await firefox) && (await findFirefox());
-    // Firefox does not answer a page without https, wherever the sign-in began.
+    // Firefox never responds to a page that is not served over HTTPS.
     if (found === undefined) throw new Refusal(message(isSecureContext ? 'openFromFirefox' : 'insecure'));
     return found;
   };
@@ -64,7 +67,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     await findAsker();
   };
 
-  /** Ends the session if the action fails: it would otherwise stay in the list of the person's devices. */
+  /** Revokes the session if the action fails, so that it does not linger in the user's device list. */
   const orEnd = async <Result>(session: StoredSession, action: () => Promise<Result>): Promise<Result> => {
     try {
       return await action();
@@ -73,25 +76,25 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
       throw error;
     }
   };
-  /** Not awaited: the person must see first what went wrong. */
+  /** Not awaited, so that the user sees the error without delay. */
   const endInBackground = ({ sessionToken }: StoredSession): void =>
     void client.destroySession(sessionToken).catch(() => undefined);
 
-  /** @throws Refusal when the person does not want this account in the browser */
+  /** @throws Refusal if the user declines to link this account to the browser */
   const checkLink = async (account: { readonly email: string; readonly uid?: string }): Promise<void> => {
     if (isForFirefox && !(await mayLink(account))) throw new Refusal(message('notLinked'));
   };
 
   const store = (session: StoredSession): void => {
     const before = storedSession();
-    // End the earlier session: it could not be continued, because the service was unavailable.
+    // Revoke an earlier session that could not be resumed because the service was unavailable.
     if (before !== undefined && before.sessionToken !== session.sessionToken) endInBackground(before);
     storeSession(session);
   };
 
   const goOnOrWait = async (session: Omit<OpenedSession, 'email'>, engines?: EngineChoice): Promise<string> => {
     if (isForAccount) store(session);
-    // The account may have another spelling of its address, to which mail is sent.
+    // Use the account's stored spelling of the address, which is where email is sent.
     const { email, verified, ...mail } = await client.emailStatus(session.sessionToken);
     const opened = { ...session, email };
     if (verified) return goOn(opened, engines);
@@ -103,7 +106,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     return '';
   };
 
-  /** Waits until the address is verified, unless the person leaves this step. */
+  /** Polls until the address is verified or the user leaves this step. */
   const waitForProof = async (wait: NonNullable<typeof waiting>): Promise<void> => {
     for (let looks = 1; ; looks += 1) {
       await new Promise((resolve) => setTimeout(resolve, POLL_EVERY_MS));
@@ -118,7 +121,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
           if (!isProven) throw new Refusal(message('sessionEnded'));
           return await goOn(wait.opened, wait.engines);
         } catch (error) {
-          // The keys can be fetched only once, so a failed sign-in must begin again.
+          // Keys can be fetched only once, so a failed sign-in must start over.
           begin();
           throw error;
         }
@@ -128,11 +131,11 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   };
 
   const goOn = async (opened: OpenedSession, engines: EngineChoice | undefined): Promise<string> => {
-    // From here on Firefox or a service may own the session, so switching to another account must not end it.
+    // Firefox or a relying service may own the session from here on, so switching accounts must not revoke it.
     waiting = undefined;
     const { email, uid, sessionToken } = opened;
     const requester = await orEnd(opened, findAsker);
-    // Firefox registers its device itself, and does not report a refusal.
+    // Check the device limit here, because Firefox registers its own device and does not report a rejection.
     const devices = requester === undefined ? [] : await client.devices(sessionToken).catch(() => []);
     if (requester !== undefined) {
       const signIn = { firefox: requester, opened, engines };
@@ -190,7 +193,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     if (isForFirefox && found !== undefined) offerEngines(found.engines);
   });
 
-  /** Continues with the session from before a reload. */
+  /** Resumes the stored session after a page reload. */
   const goOnWithKept = async (stored: StoredSession): Promise<string> => {
     try {
       const said = await goOnOrWait(stored);
@@ -207,9 +210,12 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   if (stored === undefined) begin();
   return {
     begin,
-    /** Resolves when the stored session is shown, or has turned out to be invalid. */
+    /** Resolves once the stored session has been resumed or found invalid. */
     begun: stored === undefined ? Promise.resolve() : runAction([], () => goOnWithKept(stored)),
-    /** Whether the person has begun a sign-in, or the page was opened for one: Firefox may request one although it has a session. */
+    /**
+     * Whether the user started a sign-in or the page was opened for one. Firefox can request one even if it has a
+     * session.
+     */
     isWanted: () => hasBegun || asked !== undefined,
   };
 }
@@ -219,14 +225,14 @@ function fillEmail(email: string | null | undefined): void {
     if (input.value === '') input.value = email ?? '';
 }
 
-/** Shows only those kinds of data that this browser can sync. */
+/** Shows only the Sync engines that this browser supports. */
 function offerEngines(engines: readonly string[]): void {
   const boxes = [...element('engines').querySelectorAll('input')];
   for (const box of boxes) if (!engines.includes(box.value)) box.closest('label')?.remove();
   element('engines').hidden = engines.length === 0;
 }
 
-/** The choice at sign-up; people who sign in have made it before. */
+/** Reads the engine choice from the sign-up form. Existing users have already chosen. */
 function chosenEngines(fields: FormData): EngineChoice {
   const offeredEngines = [...element('engines').querySelectorAll('input')].map(({ value }) => value);
   const chosen = fields.getAll('engine');

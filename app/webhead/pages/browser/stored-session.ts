@@ -1,6 +1,6 @@
 /**
- * The session of a person who signed in on the account's page, stored in the tab, so that it survives a reload. No other site can read it, and no
- * other tab but a duplicate of this one, which gets a copy. It is deleted with the tab. Keys are never stored, nor sessions that Firefox owns.
+ * Keeps the account page's session in sessionStorage so that it survives a reload. Only this tab and its duplicates can
+ * read it, and it is deleted when the tab closes. Keys and sessions owned by Firefox are never stored.
  */
 
 const NAME = 'picl-idp.session';
@@ -10,7 +10,7 @@ export interface StoredSession {
   readonly sessionToken: string;
 }
 
-/** @returns undefined also when the browser stores nothing for pages */
+/** @returns undefined if there is no session or storage is disabled */
 export function storedSession(): StoredSession | undefined {
   try {
     return JSON.parse(sessionStorage.getItem(NAME) ?? 'null') ?? undefined;

@@ -1,4 +1,4 @@
-/** How much the account stores by Firefox Sync, in all and by kind. */
+/** Renders the account's Firefox Sync storage usage, in total and by data type. */
 
 import type { SyncData } from '../../../client/client.ts';
 import { element } from './form.ts';
@@ -12,7 +12,7 @@ const UNITS = [
 ] as const;
 const SMALLEST = UNITS[2];
 
-/** @param syncData undefined when the service could not say */
+/** @param syncData undefined if the request failed */
 export function showSyncData(syncData: SyncData | undefined): void {
   const sizes = kindsOf(syncData?.collections ?? {});
   const total = sizes.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -26,7 +26,7 @@ function textOf({ isStoredHere }: SyncData, total: number): string {
   return total === 0 ? message('storedNothing') : `${sizeText(total)}, ${message('storedEncrypted')}`;
 }
 
-/** The kinds of data that people know by name, the largest first, and the others together at the end. */
+/** Returns the known data types by descending size, followed by one entry for all others. */
 function kindsOf(collections: SyncData['collections']): readonly { readonly name: string; readonly bytes: number }[] {
   const { others = '', ...names } = element('kinds').dataset;
   const stored = Object.entries(collections).filter(([, bytes]) => bytes > 0);
@@ -41,10 +41,10 @@ function kindsOf(collections: SyncData['collections']): readonly { readonly name
   ];
 }
 
-/** For example "1.3 MB". What is there has at least a kilobyte. */
+/** Formats a size such as "1.3 MB", with a minimum of 1 kB. */
 function sizeText(bytes: number): string {
   const { unit, bytes: size } = UNITS.find((one) => bytes >= one.bytes) ?? SMALLEST;
   const format = new Intl.NumberFormat(lang, { style: 'unit', unit, maximumFractionDigits: size === 1e3 ? 0 : 1 });
-  // On one line.
+  // A non-breaking space keeps the number and unit together.
   return format.format(Math.max(1, bytes / size)).replace(' ', '\u00a0');
 }

@@ -1,4 +1,4 @@
-/** The page behind a verification link. It asks for the password if the address was signed up with several. */
+/** The email verification page. It also requires the password if the address was signed up with different passwords. */
 
 import type { AccountsClient } from '../../../client/client.ts';
 import { AccountsError } from '../../../client/errors.ts';

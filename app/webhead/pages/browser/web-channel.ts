@@ -1,10 +1,13 @@
-/** The channel between a page and the Firefox that shows it: events on the window, each with its answer. Other browsers do not answer. */
+/**
+ * Firefox's WebChannel: request and response messaging between a page and the browser, using window events. Other
+ * browsers do not respond.
+ */
 
 const CHANNEL = 'account_updates';
 const TO_BROWSER = 'WebChannelMessageToChrome';
 const FROM_BROWSER = 'WebChannelMessageToContent';
 
-/** The browser refused a message. */
+/** The browser returned an error. */
 export class BrowserRefused extends Error {
   override readonly name = 'BrowserRefused';
 }
@@ -17,26 +20,26 @@ interface BrowserMessage {
     /** Firefox for iOS always sends a number. */
     readonly messageId?: string | number;
     readonly data?: BrowserAnswer & { readonly error?: { readonly message?: string } };
-    /** Set when the browser refuses to speak with this page. */
+    /** Set if the browser does not allow this page to use the channel. */
     readonly errno?: number;
   };
 }
 
 let asked = 0;
 
-/** Sends the browser a message that it does not answer. */
+/** Sends a message without waiting for a response. */
 export function sendToBrowser(command: string, data: object): void {
   send({ command, data });
 }
 
 /**
- * Sends the browser a message and waits for the answer.
- * @returns undefined when it does not answer in time, or refuses to speak with this page
+ * Sends a message and waits for the response.
+ * @returns undefined on timeout, or if this page may not use the channel
  * @throws BrowserRefused
  */
 export function askBrowser(
   command: string,
-  { data = {}, answerMsMax }: { readonly data?: object; readonly answerMsMax: number },
+  { data = {}, timeoutMs }: { readonly data?: object; readonly timeoutMs: number },
 ): Promise<BrowserAnswer | undefined> {
   asked += 1;
   const messageId = String(asked);
@@ -57,13 +60,13 @@ export function askBrowser(
     const timer = setTimeout(() => {
       end();
       resolve(undefined);
-    }, answerMsMax);
+    }, timeoutMs);
     addEventListener(FROM_BROWSER, hear);
     send({ command, messageId, data });
   });
 }
 
-/** Firefox for iOS expects an object, every other one JSON text. */
+/** Firefox for iOS expects an object, and all other versions expect a JSON string. */
 function send(message: object): void {
   const said = { id: CHANNEL, message };
   const detail = navigator.userAgent.includes('FxiOS') ? said : JSON.stringify(said);
