@@ -1,6 +1,7 @@
 /**
- * The CDK app: every stack of every environment, and those of releases. `cdk.json` runs it without Maglev: a process that ends while that compiler
- * waits for memory never ends, and so much is made here that it happened. @see https://github.com/nodejs/node/issues/54918
+ * The CDK app, with the stacks of all environments and the release stacks. `cdk.json` disables V8's Maglev compiler,
+ * because Node can hang on exit while Maglev waits for memory, which has happened with this app.
+ * @see https://github.com/nodejs/node/issues/54918
  */
 
 import { createTopology } from '../lib/stacks/topology.ts';
@@ -9,7 +10,7 @@ import { reportFaults } from '../tools/report-faults.ts';
 import { synthesize } from './synthesize.ts';
 
 void reportFaults(() => {
-  // Before a release is built: what is wrong with an environment shows at once.
+  // Validate the environments before building the release, so that errors appear immediately.
   const environments = loadEnvironments();
   return synthesize((app, release) => createTopology(app, environments, release));
 });

@@ -1,18 +1,19 @@
-/** One run of a CDK app: its stacks around the release of these sources, judged by every rule, written to the assembly. */
+/** Builds the release, creates a CDK app's stacks, validates them and writes the cloud assembly. */
 
 import { App, Validations } from 'aws-cdk-lib';
 import { buildRelease, type Release } from '../tools/release.ts';
 
-/** @param createStacks makes the stacks of the app, whose machines run `release`. */
+/** @param createStacks adds the stacks to the app. Their instances run `release`. */
 export async function synthesize(createStacks: (app: App, release: Release) => void): Promise<void> {
   const root = process.cwd();
   const release = buildRelease({ root, releases: `${root}/dist` });
-  // Stack traces hold this folder's path, so that two checkouts would differ; nobody reads the tree, and both take time.
+  // Stack traces contain the checkout's path, so they make the output irreproducible. Tree metadata is unused. Both are
+  // slow.
   const context = { 'aws:cdk:disable-creation-stack-traces': true };
-  // Not once more by itself at the end of the process, where the stacks could not be made.
+  // Otherwise the CDK would synthesize on exit, even after `createStacks` has thrown.
   const autoSynth = false;
   const app = new App({ autoSynth, stackTraces: false, treeMetadata: false, analyticsReporting: false, context });
-  // The CDK's own switch for its rules is ours for the rule pack, which is not even loaded then.
+  // CDK_VALIDATION=false disables the CDK's built-in validation. Skip loading cdk-nag in that case too.
   if (process.env['CDK_VALIDATION'] !== 'false') {
     const { AwsSolutionsChecks } = await import('cdk-nag');
     Validations.of(app).addPlugins(new AwsSolutionsChecks(app));

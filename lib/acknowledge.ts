@@ -1,12 +1,13 @@
-/** Acknowledges findings of the rule packs that we accept, each with its reason, beside the resource. */
+/** Suppresses cdk-nag and CDK validation findings on a construct, with a reason for each. */
 
 import { Validations } from 'aws-cdk-lib';
 import type { IConstruct } from 'constructs';
 
-/** @param findings reasons, each a sentence, by the id of the finding. */
+/** @param findings maps each finding ID to a one-sentence reason. */
 export function acknowledge(scope: IConstruct, findings: Readonly<Record<string, string>>): void {
   const { stackTraceLimit } = Error;
-  // The CDK would record a stack trace for each, which is slow, and makes templates depend on the checkout's path.
+  // The CDK would record a stack trace for each finding, which is slow and makes the output depend on the checkout's
+  // path.
   Error.stackTraceLimit = 0;
   try {
     for (const [id, reason] of Object.entries(findings)) Validations.of(scope).acknowledge({ id, reason });

@@ -1,6 +1,6 @@
-/** Converts tags and attributes to the lists that templates need. */
+/** Converts tags and attributes to CloudFormation's key-value lists. */
 
-/** @returns the members as a list, in their order. */
+/** Preserves the order of the entries. */
 export function keyValues(values: Readonly<Record<string, string>>): { key: string; value: string }[] {
   return Object.entries(values).map(([key, value]) => ({ key, value }));
 }

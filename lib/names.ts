@@ -1,17 +1,17 @@
-/** Names that stacks, regions and machines use for each other's resources: literals, made only here. */
+/** Deterministic names and ARNs by which stacks, regions and instances refer to each other's resources. */
 
 import { primaryRegion } from '../regions/derived.ts';
 import type { Environment, Region, RingNode } from '../regions/schema.ts';
 
-/** The name of a stack, used by people, other regions and tools. */
+/** For example `prod-us-east-1-data`. */
 export function stackName({ name }: Environment, region: Pick<Region, 'name'>, layer: string): string {
   return `${name}-${region.name}-${layer}`;
 }
 
-/** Hosts in each region's private zone: in every region a name leads to that region's own part. */
+/** Host names in each region's private hosted zone. */
 export type InternalHost = 'keysigner' | 'dbwriter' | 'ring' | 'logs' | 'mail' | 'search';
 
-/** Below the operator's own zone, so that certificates for it come from a public authority. */
+/** A subdomain of the public zone, so that a public CA can issue certificates for it. */
 export function internalZoneName({ publicZone }: Environment): string {
   return `internal.${publicZone.name}`;
 }
@@ -20,32 +20,32 @@ export function internalName(environment: Environment, host: InternalHost): stri
   return `${host}.${internalZoneName(environment)}`;
 }
 
-/** What the machines that send log lines are called in their certificate. No machine is reached by it. */
+/** The host name in the log agents' client certificate. It has no DNS record. */
 export function logAgentHost(environment: Environment): string {
   return `agent.${internalName(environment, 'logs')}`;
 }
 
-/** A ring node's own name. Its certificates are for it, and for that of the ring. */
+/** A Cassandra node's host name. Its certificates cover this name and the cluster's. */
 export function ringNodeHost(environment: Environment, { name }: RingNode): string {
   return `${name}.${internalZoneName(environment)}`;
 }
 
-/** The accounts service's URL for clients. The MAC of each of their requests covers its host and port. */
+/** The public URL of the accounts service. Request MACs cover its host and port. */
 export function accountsUrl({ accountsName }: Environment): string {
   return `https://${accountsName}`;
 }
 
-/** The token servers' URL for clients: the audience of their assertions. */
+/** The public URL of the token servers, which is the audience of clients' assertions. */
 export function tokensUrl({ tokensName }: Environment): string {
   return `https://${tokensName}`;
 }
 
-/** A region's own name of a public service, for health checks. */
+/** The region-specific domain name of a public service, for health checks. */
 export function regionalName(publicName: string, { name }: Region): string {
   return `${name}.${publicName}`;
 }
 
-/** The names by which machines read secrets. */
+/** Secret names, without the environment's prefix. */
 export type SecretName =
   | 'idp-key-set'
   | 'token-key-set'
@@ -65,7 +65,7 @@ export function secretName({ name }: Environment, secret: SecretName): string {
   return `picl-idp/${name}/${secret}`;
 }
 
-/** The reference to a secret, for a machine's settings. */
+/** A reference to a secret, for use as a setting's value. */
 export function secretReference(environment: Environment, secret: SecretName): string {
   return `secretsmanager:${secretName(environment, secret)}`;
 }
@@ -75,12 +75,14 @@ export function secretArn(environment: Environment, region: Pick<Region, 'name'>
   return `arn:aws:secretsmanager:${region.name}:${environment.account}:secret:${secretName(environment, secret)}-??????`;
 }
 
-/** The alias of a key that signs certificates, the same in each region, since key ids of other regions are not known. */
+/**
+ * The KMS alias of a certificate signing key. It is the same in all regions, so no stack needs another region's key ID.
+ */
 export function idpKeyAlias({ name }: Environment, key: string): string {
   return `alias/picl-idp/${name}/${key}`;
 }
 
-/** The queue in which a region's bounces and complaints wait for its dbwriters. */
+/** The queue of bounce and complaint notifications, which dbwriters consume. */
 export function bounceQueueName({ name }: Environment): string {
   return `${name}-mail-bounces`;
 }
@@ -93,7 +95,7 @@ export function queueArn({ account }: Environment, { name }: Region, queue: stri
   return `arn:aws:sqs:${name}:${account}:${queue}`;
 }
 
-/** The queue of the bounces and complaints that dbwriters could not handle. */
+/** The dead-letter queue for bounces and complaints. */
 export function deadBounceQueueName(environment: Environment): string {
   return `${bounceQueueName(environment)}-dead`;
 }
@@ -107,37 +109,43 @@ export function eventTopicArn(environment: Environment, region: Region): string 
   return `arn:aws:sns:${region.name}:${environment.account}:${eventTopicName(environment)}`;
 }
 
-/** The log group with what a restore of the ring must not take back. */
+/** The log group that records changes which a Cassandra restore must not undo. */
 export function journalName({ name }: Environment): string {
   return `/picl-idp/${name}/journal`;
 }
 
-/** A journal is kept more than twice as long as backups: the oldest one may have been taken while the ring was restored to the oldest of that time. */
+/**
+ * More than twice the backup retention, because the oldest backup may have been taken during a restore from what was
+ * then the oldest backup.
+ */
 export const JOURNAL_DAYS = 90;
 
 export function journalArn(environment: Environment, region: Region): string {
   return `arn:aws:logs:${region.name}:${environment.account}:log-group:${journalName(environment)}`;
 }
 
-/** The queue in which account events wait for a region's token servers. */
+/** The queue of account events, which token servers consume. */
 export function eventQueueName(environment: Environment): string {
   return `${eventTopicName(environment)}-tokens`;
 }
 
-/** The queue of the account events that token servers could not handle. */
+/** The dead-letter queue for account events. */
 export function deadEventQueueName(environment: Environment): string {
   return `${eventQueueName(environment)}-dead`;
 }
 
-/** The name of the key of ring nodes' disks, the same in each region, for policies of other regions, which cannot know its id. */
+/**
+ * The KMS alias of the Cassandra volume key. Policies in other regions match on it, because they cannot know the key
+ * ID.
+ */
 export function ringKeyAlias({ name }: Environment): string {
   return `alias/picl-idp/${name}/ring`;
 }
 
-/** Tags of a stateful machine and of the elastic address that is attached to it: both have the same value. */
+/** Identifies a stateful instance. The tag on its Elastic IP has the same value. */
 export const MACHINE_TAG = 'picl-idp:machine';
 
-/** By which a machine finds its volume. Not the machine's own tag, which is also on the machine's own disk: two volumes would be found. */
+/** Identifies an instance's data volume. `MACHINE_TAG` would be ambiguous, because the root volume has it too. */
 export const VOLUME_TAG = 'picl-idp:volume';
 /** On a Cassandra node's volumes and secret: the node's name. */
 export const NODE_TAG = 'picl-idp:ring-node';
@@ -151,7 +159,7 @@ export function autoScalingRoleArn(account: string): string {
   return `arn:aws:iam::${account}:role/aws-service-role/autoscaling.amazonaws.com/AWSServiceRoleForAutoScaling`;
 }
 
-/** The ARN of something of EC2's, which names it by its kind and id; `*` is all of a kind. */
+/** The ARN of an EC2 resource, given as `type/id` or `type/*`. */
 export function ec2Arn(
   environment: Environment,
   region: Region,
@@ -160,7 +168,7 @@ export function ec2Arn(
   return `arn:aws:ec2:${region.name}:${environment.account}:${resource}`;
 }
 
-/** A name as ids of constructs have it: `us-east-1` is `UsEast1`. */
+/** Converts a name to PascalCase for construct IDs: `us-east-1` becomes `UsEast1`. */
 export function pascal(name: string): string {
   return name
     .split('-')
@@ -168,7 +176,7 @@ export function pascal(name: string): string {
     .join('');
 }
 
-/** The search domain that an environment's lines end in, in its primary region. */
+/** The name of the OpenSearch domain in the primary region. */
 export function searchDomainName({ name }: Environment): string {
   return `${name}-logs`;
 }
@@ -183,12 +191,12 @@ export function logArchiveName(environment: Environment, region: Region): string
   return `picl-idp-${environment.name}-logs-${environment.account}-${region.name}`;
 }
 
-/** The namespace of CloudWatch in which an environment's own figures are. */
+/** The CloudWatch namespace for an environment's custom metrics. */
 export function metricsNamespace({ name }: Environment): string {
   return `picl-idp/${name}`;
 }
 
-/** By this tag the backup plan finds a volume. */
+/** The tag by which the backup plan selects volumes. */
 export const BACKUP_TAG = 'picl-idp:backup';
 
 export function backupTagValue({ name }: Environment): string {

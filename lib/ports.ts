@@ -1,29 +1,26 @@
-/** The ports of the topology. */
+/** The TCP ports that the deployment uses. */
 
 export const HTTP_PORT = 80;
 export const HTTPS_PORT = 443;
 
-/** Port of the services, over TLS. Above 1024, so that they need no extra privilege. */
+/** The services' HTTPS port. It is above 1024, so binding needs no privilege. */
 export const MACHINES_PORT = 8443;
 
-/** Clients of the ring, over TLS. */
+/** Cassandra client connections, over TLS. */
 export const CQL_PORT = 9042;
-/** Ring nodes among themselves, over TLS. */
+/** Cassandra internode traffic, over TLS. */
 export const STORAGE_PORT = 7000;
-/** Health checks of a ring node. */
+/** A Cassandra node's health endpoint. */
 export const HEALTH_PORT = 8080;
-/** Cassandra's management, as HTTP at a ring node's loopback address: no rule opens it. */
+/** Cassandra's HTTP management endpoint (Jolokia), on loopback only. */
 export const MANAGEMENT_PORT = 8778;
-/** Cassandra's management for nodetool, at a ring node's loopback address: no rule opens it. */
+/** Cassandra's JMX port for nodetool, on loopback only. */
 export const JMX_PORT = 7199;
 
-/**
- * Log routers receive lines here, by RELP over TLS: the port in RELP's own documentation. Above 1024, so that a router needs no extra
- * privilege.
- */
+/** The log routers' port for RELP over TLS. It is the unprivileged port used in RELP's documentation. */
 export const LOG_PORT = 2514;
 
-/** The mail sink receives mails here. Above 1024, so that it needs no extra privilege. */
+/** The mail sink's unprivileged SMTP port. */
 export const SMTP_PORT = 2525;
-/** Mailboxes of the mail sink, for the programs that make load. Plain HTTP: no mail of a person is ever in them. */
+/** The mail sink's inbox API for load generators. It uses plain HTTP, because it never holds real users' email. */
 export const INBOX_PORT = 8025;

@@ -1,17 +1,24 @@
-/** Facts about AWS that templates and rules need: recalled from AWS's documentation; `picl-idp doctor` checks them. */
+/**
+ * Region and instance type data for offline synthesis and validation. The values are not verified on AWS;
+ * `picl-idp doctor` checks them.
+ */
 
 interface RegionFacts {
-  /** Zones by the ids that mean the same place to every account. use1-az3 is left out: it has none of the types below. */
+  /**
+   * Zone IDs, which are the same in every account. use1-az3 is omitted because it has none of the instance types below.
+   */
   readonly zoneIds: readonly string[];
-  /** AWS's prefix list of the addresses of S3 in the region, for rules towards a gateway endpoint. */
+  /** The AWS-managed prefix list for S3, for rules that allow traffic to the gateway endpoint. */
   readonly s3PrefixListId: string;
-  /** Whether CloudFormation has `AWS::Budgets::Budget` there: `aws cloudformation describe-type` tells. @default true */
+  /**
+   * Whether the region supports `AWS::Budgets::Budget`. Check with `aws cloudformation describe-type`. @default true
+   */
   readonly hasBudgets?: boolean;
-  /** No longer read, since every region has them: accepted from tables that were written for earlier releases. */
+  /** Ignored, because all regions support reservations. It remains for compatibility with older tables. */
   readonly hasSubnetReservations?: boolean;
 }
 
-/** Recalled from AWS's documentation: `aws ec2 describe-availability-zones` and `aws ec2 describe-managed-prefix-lists` print them. */
+/** Check with `aws ec2 describe-availability-zones` and `aws ec2 describe-managed-prefix-lists`. */
 export const REGIONS: Readonly<Partial<Record<string, RegionFacts>>> = {
   'us-east-1': { zoneIds: zoneIds('use1', 1, 2, 4, 5, 6), s3PrefixListId: 'pl-63a5400a' },
   'us-east-2': { zoneIds: zoneIds('use2', 1, 2, 3), s3PrefixListId: 'pl-7ba54012' },
@@ -30,7 +37,7 @@ export const REGIONS: Readonly<Partial<Record<string, RegionFacts>>> = {
   'ap-southeast-2': { zoneIds: zoneIds('apse2', 1, 2, 3), s3PrefixListId: 'pl-6ca54005' },
 };
 
-/** @throws RangeError for a region whose facts are not known. */
+/** @throws RangeError if the region is not in `REGIONS`. */
 export function regionFacts(name: string): RegionFacts {
   return known('region', REGIONS, name);
 }
@@ -44,7 +51,7 @@ export interface InstanceTypeFacts {
 /** vCPUs by size. Larger sizes exist, but Cassandra's thread pools grow with vCPUs while its heap stops at 8 GiB. */
 const GRAVITON_VCPUS = { medium: 1, large: 2, xlarge: 4, '2xlarge': 8, '4xlarge': 16, '8xlarge': 32 } as const;
 
-/** Recalled from AWS's documentation: `aws ec2 describe-instance-types` prints them. */
+/** Check with `aws ec2 describe-instance-types`. */
 export const INSTANCE_TYPES: Readonly<Partial<Record<string, InstanceTypeFacts>>> = {
   't3.small': { vcpus: 2, memoryGiB: 2, architecture: 'x86_64' },
   't4g.micro': { vcpus: 2, memoryGiB: 1, architecture: 'arm64' },
@@ -62,12 +69,12 @@ export const INSTANCE_TYPES: Readonly<Partial<Record<string, InstanceTypeFacts>>
   ...gravitonFamily('r8g', 8),
 };
 
-/** @throws RangeError for a type whose facts are not known. */
+/** @throws RangeError if the type is not in `INSTANCE_TYPES`. */
 export function instanceTypeFacts(type: string): InstanceTypeFacts {
   return known('instance type', INSTANCE_TYPES, type);
 }
 
-/** The largest volume of each search machine, in GiB, by type. Recalled: `aws opensearch describe-instance-type-limits` prints them. */
+/** The maximum volume size per OpenSearch instance type. Check with `aws opensearch describe-instance-type-limits`. */
 export const SEARCH_VOLUMES_GIB_MAX: Readonly<Partial<Record<string, number>>> = {
   't3.small.search': 100,
   't3.medium.search': 200,

@@ -1,4 +1,4 @@
-/** What follows from an environment: which of its regions serve, which one is the witness, and what a release must bake. */
+/** Values derived from an environment, such as its serving regions, its witness and the images that it needs. */
 
 import type { Environment, RecordedImages, Region, TwoRegions } from './schema.ts';
 
@@ -8,13 +8,15 @@ export const IMAGE_KINDS: readonly ImageKind[] = ['service', 'ring'];
 
 const SERVING_REGIONS = 2;
 
-/** The two-region part of an environment. @throws RangeError where it is one machine. */
+/** Returns `shape.twoRegions`. @throws RangeError for a single-instance environment. */
 export function twoRegionsOf({ name, shape }: Environment): TwoRegions {
-  if (!('twoRegions' in shape)) throw new RangeError(`${name} is one machine`);
+  if (!('twoRegions' in shape)) throw new RangeError(`${name} is a single-instance environment`);
   return shape.twoRegions;
 }
 
-/** The region of everything that an environment has only once. @throws RangeError for an environment without regions, which no schema lets pass. */
+/**
+ * The first region, which hosts the shared resources. @throws RangeError if there is none, which the schema rules out.
+ */
 export function primaryRegion({ name, regions: [primary] }: Environment): Region {
   if (primary === undefined) throw new RangeError(`${name} has no region`);
   return primary;
@@ -24,17 +26,17 @@ export function isPrimary(environment: Environment, { name }: Region): boolean {
   return primaryRegion(environment).name === name;
 }
 
-/** The regions that clients reach, the primary first. */
+/** The regions that serve clients, with the primary first. */
 export function servingRegions({ regions, shape }: Environment): readonly Region[] {
   return 'twoRegions' in shape ? regions.slice(0, SERVING_REGIONS) : regions;
 }
 
-/** The region whose one ring node breaks ties between the other two, where there is one. */
+/** The region whose single Cassandra node breaks ties between the serving regions, if any. */
 export function witnessRegion({ regions, shape }: Environment): Region | undefined {
   return 'twoRegions' in shape && 'region' in shape.twoRegions.witness ? regions[SERVING_REGIONS] : undefined;
 }
 
-/** Whether a region only holds the ring node that breaks ties between the other two. */
+/** Whether the region is the environment's witness. */
 export function isWitness(environment: Environment, region: Region): boolean {
   return witnessRegion(environment) === region;
 }
@@ -44,19 +46,19 @@ export function hasGenerators({ shape }: Environment): boolean {
   return 'twoRegions' in shape && shape.twoRegions.generators !== undefined;
 }
 
-/** The instance types and sizes of everything that serves requests, for another environment to take over. */
+/** The instance types and sizes of the serving infrastructure, for reuse in another environment. */
 export function sizesOf({ clusters, logRouters, ring, search }: TwoRegions): ServingSizes {
   return { clusters, logRouters, ring, search };
 }
 
 type ServingSizes = Pick<TwoRegions, 'clusters' | 'logRouters' | 'ring' | 'search'>;
 
-/** Names of the keys in KMS that sign certificates; none where keysigners hold the key in memory. */
+/** The names of the certificate signing keys in KMS. Empty if keysigners hold the key in memory. */
 export function idpKeysInKms({ shape }: Environment): readonly string[] {
   return 'twoRegions' in shape ? (shape.twoRegions.idpKeysInKms?.keys ?? []) : [];
 }
 
-/** The kinds of machine images that the machines of a region start from. */
+/** The kinds of AMI that a region's instances need. */
 export function imageKinds(environment: Environment, region: Region): readonly ImageKind[] {
   const kinds: readonly ImageKind[] = servingRegions(environment).includes(region) ? ['service'] : [];
   return region.ringNodes.length > 0 ? [...kinds, 'ring'] : kinds;
@@ -80,7 +82,7 @@ export interface BakeLocation {
   readonly kinds: readonly ImageKind[];
 }
 
-/** Where releases bake: once for each account and region with machines on recorded images, in the order of the environments. */
+/** Lists each account and region that must bake recorded images once, in the order of the environments. */
 export function bakeLocations(environments: readonly Environment[]): readonly BakeLocation[] {
   const wanted = environments
     .filter(({ images }) => images === 'recorded')

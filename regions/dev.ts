@@ -1,4 +1,4 @@
-/** dev: one machine with every process on it. */
+/** The dev environment: all services on a single instance. */
 
 import type * as z from 'zod';
 import type { environmentSchema } from './schema.ts';

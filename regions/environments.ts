@@ -1,4 +1,4 @@
-/** Reads all environments and checks them once: code that gets them can rely on every rule. */
+/** Loads and validates the environments, so that other code can assume that every rule holds. */
 
 import type * as z from 'zod';
 import { withoutPlaceholders } from './baked-images.ts';
@@ -22,32 +22,32 @@ import {
 
 const ENVIRONMENTS = [dev, loadtest, prod];
 
-/** Environments that break the schema or a rule. The message has one line a fault. */
+/** Thrown if environments violate the schema or a rule. The message has one line per error. */
 export class EnvironmentsWrong extends Error {
   override readonly name = 'EnvironmentsWrong';
   constructor(faults: readonly string[]) {
-    super(`environments are wrong:\n${faults.map((fault) => `  ${fault}`).join('\n')}`);
+    super(`invalid environment configuration:\n${faults.map((fault) => `  ${fault}`).join('\n')}`);
   }
 }
 
 export interface Environments {
   readonly environments: readonly Environment[];
   readonly recordedImages: RecordedImages;
-  /** What recorded images can read. */
+  /** The settings and units that the recorded images support. */
   readonly releases: RecordedReleases;
 }
 
 /**
- * The environments of this project and the images that were recorded for them.
- * @throws one EnvironmentsWrong that names every fault of all of them.
+ * Loads all environments and their recorded images.
+ * @throws EnvironmentsWrong that lists all validation errors.
  */
 export function loadEnvironments(): Environments {
   return readEnvironments(ENVIRONMENTS, recordedImages);
 }
 
 /**
- * One environment, for operators' commands: faults of the others, and of the record of images, do not stop them.
- * @throws Error that lists the environments there are; one EnvironmentsWrong that names every fault of this one.
+ * Loads one environment for an operator command, ignoring errors in other environments and in the recorded images.
+ * @throws Error if the name is unknown, or EnvironmentsWrong that lists the environment's validation errors.
  */
 export function loadEnvironment(name: string): Environment {
   const named = ENVIRONMENTS.filter((one) => one.name === name);
@@ -59,9 +59,9 @@ export function loadEnvironment(name: string): Environment {
 }
 
 /**
- * Reads candidates for environments, and the record of images.
- * @param releases on record. @default - those of the project's folder, in which the program must run
- * @throws one EnvironmentsWrong that names every fault of all of them.
+ * Validates and parses environment definitions and recorded images.
+ * @param releases the recorded releases. @default - read from `regions/releases` under the working directory
+ * @throws EnvironmentsWrong that lists all validation errors.
  */
 export function readEnvironments(
   candidates: readonly unknown[],
@@ -77,16 +77,16 @@ export function readEnvironments(
 }
 
 /**
- * Where a release bakes images. Needs no recorded image, since baking makes them.
- * @throws one EnvironmentsWrong that names every fault of the environments.
+ * Returns the accounts and regions that bake images. It does not need any recorded image.
+ * @throws EnvironmentsWrong that lists all validation errors.
  */
 export function loadBakeLocations(): readonly BakeLocation[] {
   return bakeLocations(loadEnvironmentsWithoutImages());
 }
 
 /**
- * All environments, for the commands that bake: an error in the record of images must not stop them.
- * @throws one EnvironmentsWrong that names every error in the environments.
+ * Loads all environments for the bake commands, which must work even if the recorded images are invalid.
+ * @throws EnvironmentsWrong that lists all validation errors.
  */
 export function loadEnvironmentsWithoutImages(): readonly Environment[] {
   throwOn(environmentFaults(ENVIRONMENTS));
@@ -94,9 +94,9 @@ export function loadEnvironmentsWithoutImages(): readonly Environment[] {
 }
 
 /**
- * Every fault of candidates for environments, as lines `path: got value, rule`; none when they are right.
- * @param recorded the record of images. Without it, rules on recorded images are not checked.
- * @param recordedReleases what is in them. @default - those of the project's folder, in which the program must run
+ * Validates environment definitions and returns one `path: got value, rule` line per error.
+ * @param recorded the recorded images. If omitted, their rules are skipped.
+ * @param recordedReleases @default - read from `regions/releases` under the working directory
  */
 export function environmentFaults(
   candidates: readonly unknown[],
@@ -124,7 +124,7 @@ function locationOf(label: string, environment: Environment): EnvironmentLocatio
 
 interface Validated<Value> {
   readonly faults: readonly Fault[];
-  /** Undefined when its types are wrong, so that rules cannot be checked. */
+  /** Undefined if the value has type errors, which prevent the rules from running. */
   readonly value: Value | undefined;
 }
 
@@ -136,11 +136,11 @@ function validate<Schema extends z.ZodType>(
   const parsed = schema.safeParse(candidate);
   if (parsed.success) return { faults: [], value: parsed.data };
   const { faults, isShaped } = schemaFaults(label, candidate, parsed.error.issues);
-  // The schemas change no value, so a candidate whose parts all have the right types can be checked by the rules as it is.
+  // The schemas transform nothing, so the rules can check the raw value as long as its types are correct.
   return { faults, value: isShaped ? (candidate as z.infer<Schema>) : undefined };
 }
 
-/** The label of an environment in faults: its name, unless another one has that name already. */
+/** Labels an environment in error messages: by name, or by index if the name is missing or a duplicate. */
 function labelOf(candidates: readonly unknown[], index: number): string {
   const name = nameOf(candidates[index]);
   const isFirst = candidates.findIndex((candidate) => nameOf(candidate) === name) === index;

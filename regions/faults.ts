@@ -1,17 +1,17 @@
-/** Formats a fault in the data of the environments: one line with path, value and what is allowed. */
+/** Formats environment validation errors ("faults") as one line each, with the path, the value and the requirement. */
 
 import type * as z from 'zod';
 
 const VALUE_LENGTH_MAX = 120;
 
-/** One fault: `got` is undefined where the value is missing. */
+/** A validation error. `got` is undefined if the value is missing. */
 export interface Fault {
   readonly path: string;
   readonly got: unknown;
   readonly rule: string;
 }
 
-/** One line, for example `prod.account: got "12", must be twelve digits`. */
+/** Formats an error, for example `prod.account: got "12", must be twelve digits`. */
 export function faultLine({ path, got, rule }: Fault): string {
   if (got === undefined) return `${path}: is missing, ${rule}`;
   const value = typeof got === 'bigint' ? `${got}n` : JSON.stringify(got);
@@ -19,16 +19,16 @@ export function faultLine({ path, got, rule }: Fault): string {
   return `${path}: got ${shown}, ${rule}`;
 }
 
-/** What a schema found. */
+/** The result of a failed schema validation. */
 interface SchemaFaults {
   readonly faults: readonly Fault[];
-  /** Whether every part has the right type, so that rules can be checked although some value is wrong. */
+  /** Whether all fields have the correct type, so that rules can still run despite invalid values. */
   readonly isShaped: boolean;
 }
 
 /**
- * Turns what a schema found into faults.
- * @param label the value's name in faults, for example `prod`.
+ * Converts Zod issues to validation errors.
+ * @param label the root of the error paths, for example `prod`.
  */
 export function schemaFaults(label: string, value: unknown, issues: readonly z.core.$ZodIssue[]): SchemaFaults {
   const unwrapped = issues.flatMap(unwrapUnion);
@@ -38,10 +38,10 @@ export function schemaFaults(label: string, value: unknown, issues: readonly z.c
   };
 }
 
-/** Codes of issues with a value whose type is right. An unknown key does not keep rules from being checked either. */
+/** The Zod issue codes that are not type errors, and so do not prevent the rules from running. */
 const CODES_OF_VALUES: readonly string[] = ['invalid_format', 'too_small', 'too_big', 'custom', 'unrecognized_keys'];
 
-/** A union reports issues for each branch: only those of the branch whose keys were used are useful. */
+/** Zod reports issues for every branch of a union. Keep only the branch whose keys match the input. */
 function unwrapUnion(issue: z.core.$ZodIssue): readonly z.core.$ZodIssue[] {
   if (issue.code !== 'invalid_union') return [issue];
   const meant = issue.errors.filter((branch) => branch.length > 0 && !branch.some(isAboutWholeBranch));
@@ -58,21 +58,25 @@ function toFaults(label: string, value: unknown, issue: z.core.$ZodIssue): reado
   const path = pathText(label, issue.path);
   const got = valueAt(value, issue.path);
   if (issue.code === 'unrecognized_keys') {
-    return issue.keys.map((key) => ({ path: `${path}.${key}`, got: valueAt(got, [key]), rule: 'is no setting' }));
+    return issue.keys.map((key) => ({
+      path: `${path}.${key}`,
+      got: valueAt(got, [key]),
+      rule: 'is not a known field',
+    }));
   }
   return [{ path, got, rule: `must be ${typeText(issue, got)}${allowedText(issue)}` }];
 }
 
-/** Names the wrong type of a value that looks right, such as a number in quotes. */
+/** Returns a hint for quoting mistakes, such as a number in quotes. */
 function typeText(issue: z.core.$ZodIssue, got: unknown): string {
   if (issue.code !== 'invalid_type') return '';
   if (issue.expected === 'string')
-    return ['number', 'bigint', 'boolean'].includes(typeof got) ? 'text in quotes: ' : '';
+    return ['number', 'bigint', 'boolean'].includes(typeof got) ? 'a quoted string: ' : '';
   const isQuoted = typeof got === 'string' && (issue.expected === 'boolean' ? /^(true|false)$/ : /^-?\d+$/).test(got);
-  return isQuoted ? 'without quotes: ' : '';
+  return isQuoted ? 'an unquoted value: ' : '';
 }
 
-/** What is allowed, from the issue's message. Objects have none: the schema describes them. */
+/** Describes the allowed values, using the issue's message. Object schemas have no custom message. */
 function allowedText(issue: z.core.$ZodIssue): string {
   if (issue.code === 'invalid_key') return issue.issues.map(({ message }) => message).join(' and ');
   return issue.code === 'invalid_type' && issue.expected === 'object' ? 'an object' : issue.message;

@@ -1,4 +1,4 @@
-/** loadtest: the whole topology at the smallest size that keeps three racks, for as long as a load test takes. */
+/** The loadtest environment: a short-lived copy of the full topology, at the smallest size that has three racks. */
 
 import type * as z from 'zod';
 import { sizesOf } from './derived.ts';
@@ -6,7 +6,7 @@ import { prod } from './prod.ts';
 import type { environmentSchema } from './schema.ts';
 
 /**
- * Set this to true for a verdict that applies to prod: the burstable instances below say nothing about it.
+ * Set this to true for results that apply to prod. The burstable instances below are not representative.
  * Change it while loadtest is not deployed, because volumes cannot shrink.
  */
 const USE_PROD_SIZES = false;
@@ -64,7 +64,7 @@ export const loadtest = {
       logRouters: { instanceType: 't4g.small', machines: 2 },
       ring: { instanceType: 'r7g.large', volumeGiB: 50, replicationFactor: 3 },
       witness: {
-        none: 'A load test ends with its regions, and losing one of them is tested on the ring of the tests.',
+        none: 'Load test data is disposable, and region failures are tested on the local Cassandra cluster.',
       },
       natGateways: 'one',
       endpointZones: 'one',

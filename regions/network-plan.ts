@@ -1,9 +1,8 @@
-/** The network plan, by arithmetic alone: the addresses of each kind of subnet in each zone, which never change. */
+/** Computes the fixed CIDR range of each subnet from its kind and zone slot. */
 
 /**
- * Positions in the plan. A region is a /16; each kind of subnet owns eight /24 of it, one for each zone slot. A subnet's address depends on its
- * own kind and slot only, so it never changes when a kind or a zone is added. Never renumbered; a position
- * that is given up stays empty.
+ * Each region is a /16, in which each subnet kind owns eight /24 blocks, one per zone slot. Adding a kind or a zone
+ * therefore never moves an existing subnet. Never renumber or reuse a position.
  */
 const SUBNET_POSITIONS = {
   public: 0,
@@ -30,14 +29,14 @@ const LAST_OCTET = 255;
 const BALANCER_HOST = 10;
 const BALANCERS_FIRST = 8;
 const BALANCERS_PREFIX = 29;
-/** Ring nodes have the sixteen addresses from here, a /28 of each ring subnet that is reserved for them. */
+/** Each Cassandra subnet reserves a /28 for nodes, starting at this host number. */
 const RING_NODES_FIRST = 16;
 const RING_NODES_COUNT = 16;
 const RING_NODES_PREFIX = 28;
 
 /**
- * The subnet of a kind in a zone slot, for example `10.20.40.0/24`.
- * @throws RangeError when the slot is no whole number from 0 to 7.
+ * Returns the CIDR range for a kind and zone slot, for example `10.20.40.0/24`.
+ * @throws RangeError unless the slot is an integer from 0 to 7.
  */
 export function subnetCidr(regionCidr: string, { kind, slot }: { kind: SubnetKind; slot: number }): string {
   if (!isZoneSlot(slot)) throw new RangeError(`zone slot must be from 0 to ${ZONE_SLOTS - 1}, got ${slot}`);
@@ -45,39 +44,39 @@ export function subnetCidr(regionCidr: string, { kind, slot }: { kind: SubnetKin
   return `${first}.${second}.${SUBNET_POSITIONS[kind] * ZONE_SLOTS + slot}.0/24`;
 }
 
-/** Whether a number is the slot of a zone. */
+/** Whether a number is a valid zone slot. */
 export function isZoneSlot(slot: number): boolean {
   return Number.isInteger(slot) && slot >= 0 && slot < ZONE_SLOTS;
 }
 
-/** All subnets of a kind, one for each zone slot, for example `10.20.40.0/21`. */
+/** The range that covers a kind's subnets in all zone slots, for example `10.20.40.0/21`. */
 export function subnetsCidr(regionCidr: string, kind: SubnetKind): string {
   const prefix = 24 - Math.log2(ZONE_SLOTS);
   return subnetCidr(regionCidr, { kind, slot: 0 }).replace('/24', `/${prefix}`);
 }
 
-/** The fixed address of a balancer in its /24. */
+/** The load balancer's fixed address in a /24. */
 export function balancerAddress(cidr: string): string {
   return cidr.replace(/\d+\/24$/, String(BALANCER_HOST));
 }
 
-/** The part of a /24 that is reserved for balancers with fixed addresses, for example `10.20.40.8/29`. */
+/** The range of a /24 that is reserved for load balancers, for example `10.20.40.8/29`. */
 export function balancersCidr(cidr: string): string {
   return cidr.replace(/\d+\/24$/, `${BALANCERS_FIRST}/${BALANCERS_PREFIX}`);
 }
 
-/** The part of a ring subnet, a /24, that is reserved for ring nodes, for example `10.20.40.16/28`. */
+/** The range of a /24 that is reserved for Cassandra nodes, for example `10.20.40.16/28`. */
 export function ringNodesCidr(cidr: string): string {
   return cidr.replace(/\d+\/24$/, `${RING_NODES_FIRST}/${RING_NODES_PREFIX}`);
 }
 
-/** Whether an address is among those that its /24 reserves for ring nodes. */
+/** Whether an address is in the range that is reserved for Cassandra nodes. */
 export function isRingNodeAddress(address: string): boolean {
   const host = hostOf(address);
   return host >= RING_NODES_FIRST && host < RING_NODES_FIRST + RING_NODES_COUNT;
 }
 
-/** Whether an address lies in a /24. */
+/** Whether an address is in the given /24. */
 export function isInSubnet(address: string, cidr: string): boolean {
   return address.slice(0, address.lastIndexOf('.')) === cidr.slice(0, cidr.lastIndexOf('.'));
 }

@@ -1,4 +1,4 @@
-/** prod: the whole topology, with data that outlives every machine and every stack. */
+/** The prod environment: the full topology, with data that is retained when instances or stacks are deleted. */
 
 import type * as z from 'zod';
 import type { environmentSchema } from './schema.ts';

@@ -1,4 +1,4 @@
-/** The releases on record, one file each in `regions/releases`: what the recorded images can read. */
+/** Reads `regions/releases`, which has one file per baked release with the settings and units that it supports. */
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -6,7 +6,7 @@ import type { RecordedImages } from './schema.ts';
 
 export const RELEASES_FOLDER = 'regions/releases';
 
-/** Commit a014994. Its records name no release and it wrote no file, so the file for it always ships. */
+/** The release of commit a014994. It recorded neither a release ID nor a file, so the repository ships its file. */
 export const FIRST_RELEASE = '773a41798a71';
 
 /** The id of the release in a recorded image. */
@@ -15,9 +15,9 @@ export function releaseIn({ release }: RecordedImages['service'][number]): strin
 }
 
 /**
- * The files as they are, by the ids of their releases.
- * @param root the project's folder.
- * @throws Error that names the file which is no JSON.
+ * Returns the unvalidated file contents, keyed by release ID.
+ * @param root the project directory.
+ * @throws Error if a file is not valid JSON.
  */
 export function readReleaseFiles(root: string): Readonly<Record<string, unknown>> {
   const files = readdirSync(join(root, RELEASES_FOLDER)).filter((name) => name.endsWith('.json'));
@@ -29,6 +29,6 @@ function readJson(root: string, file: string): unknown {
   try {
     return JSON.parse(readFileSync(join(root, path), 'utf8'));
   } catch (cause) {
-    throw new Error(`${path} is no JSON`, { cause });
+    throw new Error(`${path} is not valid JSON`, { cause });
   }
 }

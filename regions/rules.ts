@@ -1,4 +1,4 @@
-/** Every rule that holds between the values of an environment, or between environments. */
+/** Runs the validation rules that span several fields or environments. */
 
 import type { Fault } from './faults.ts';
 import { ENVIRONMENT_RULES } from './rules/environment.ts';
@@ -21,8 +21,8 @@ const RULES_BEFORE_BAKING: readonly Rule[] = [
 export const RULE_IDS: readonly string[] = [...RULES_BEFORE_BAKING, ...RECORDED_IMAGE_RULES].map(({ id }) => id);
 
 /**
- * Everything that breaks a rule, in the order of the rules.
- * @param images what is on record; undefined to check only the rules that hold before any image is baked.
+ * Returns all violations, in rule order.
+ * @param images the recorded images and releases. Pass undefined to skip their rules.
  */
 export function brokenRules(candidates: Candidates, images: WithImages | undefined): readonly Fault[] {
   const withImages = images === undefined ? [] : breaches(RECORDED_IMAGE_RULES, { ...candidates, ...images });

@@ -1,18 +1,18 @@
-/** What an environment is: everything that differs between environments and regions, as one schema. */
+/** The schemas for environment definitions, recorded images and recorded releases. */
 
 import { isIPv4 } from 'node:net';
 import * as z from 'zod';
 
-/** Messages say what is allowed, and read on from `must be`. */
+/** Each error message describes the allowed values and completes the phrase `must be`. */
 const name = (allowed: string, pattern: RegExp) => z.string({ error: allowed }).regex(pattern, { error: allowed });
 
 const domainName = name('a domain name in lower case', /^(?=.{4,200}$)([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z]{2,}$/);
 const amiId = name('an image id, for example ami-0123456789abcdef0', /^ami-[0-9a-f]{8,17}$/);
 const instanceType = name('an instance type, for example c7g.large', /^[a-z][a-z0-9-]*\.[a-z0-9-]+$/);
 const address = z.string({ error: 'an IPv4 address' }).refine(isIPv4, { error: 'an IPv4 address' });
-const mailbox = name('an e-mail address', /^[^\s@<>]{1,64}@[a-z0-9.-]{4,190}$/);
+const mailbox = name('an email address', /^[^\s@<>]{1,64}@[a-z0-9.-]{4,190}$/);
 const whole = (min: number, max: number) => {
-  const allowed = `a whole number from ${min} to ${max}`;
+  const allowed = `an integer from ${min} to ${max}`;
   return z.int({ error: allowed }).min(min, { error: allowed }).max(max, { error: allowed });
 };
 /** A /16 of RFC 1918. */
@@ -32,18 +32,18 @@ const listOf = <Item extends z.ZodType>(
 const zone = z.strictObject({
   /** The zone's name in this account; names differ between accounts. */
   name: zoneName,
-  /** The zone's id, the same in every account: the rack of its ring nodes, which never changes. */
+  /** The zone ID, which is the same in every account. It is the Cassandra rack name and must never change. */
   id: name('a zone id, for example use1-az1', /^[a-z]{2,4}\d-az\d$/),
-  /** Its position in the network plan: never changed, never reused. */
+  /** Determines the zone's subnet ranges. Never change or reuse a slot. */
   slot: whole(0, 7),
 });
 
 const ringNode = z.strictObject({
   name: name('ring-1, ring-2 and so on', /^ring-[1-9]\d?$/),
   zone: zoneName,
-  /** The node's address stays the same when its machine is replaced. */
+  /** The node's fixed IP address, which survives instance replacement. */
   address,
-  /** Whether other nodes contact it first when they start. */
+  /** Whether this is a seed node, which other nodes contact at startup. */
   seed: trueOrFalse,
   /** Pins a recorded image: a new image reaches a node only when this line changes. @default - the oldest one recorded for its region */
   image: amiId.optional(),
@@ -53,10 +53,10 @@ const region = z.strictObject({
   name: regionName,
   cidr: name('a /16 within 10.0.0.0/8, 172.16.0.0/12 or 192.168.0.0/16, for example 10.20.0.0/16', privateNetwork),
   zones: listOf(zone, { min: 1, max: 6, allowed: 'from 1 to 6 zones' }),
-  ringNodes: listOf(ringNode, { min: 0, max: 30, allowed: 'at most 30 ring nodes' }),
+  ringNodes: listOf(ringNode, { min: 0, max: 30, allowed: 'at most 30 Cassandra nodes' }),
 });
 
-/** A cluster of machines without state. */
+/** The instance type and the minimum and maximum instance counts of a stateless service. */
 const clusterSize = z.strictObject({
   instanceType,
   machinesMin: whole(1, 50),
@@ -70,7 +70,7 @@ const ring = z.strictObject({
   replicationFactor: whole(1, 5),
 });
 
-/** A decision that must be made: a region that breaks ties, or the reason why none does. */
+/** Either the region that breaks ties between the serving regions, or the reason for having none. */
 const witness = z.union(
   [
     z.strictObject({ region: regionName, instanceType, volumeGiB: whole(10, 4000) }),
@@ -83,22 +83,22 @@ const images = z.enum(['built', 'recorded'], { error: 'built or recorded' });
 
 const lifetime = z.union(
   [
-    /** Hour of the day at which the first pass of the deletion begins. UTC */
+    /** The UTC hour at which the nightly deletion starts. */
     z.strictObject({ deletedAtHour: whole(0, 23) }),
-    /** Why it is left running until somebody destroys it. */
+    /** The reason why the environment runs until an operator destroys it. */
     z.strictObject({ kept: sentence }),
   ],
   { error: 'deletedAtHour, or kept with a sentence' },
 );
 
-/** An OAuth client beside Firefox: public, without a secret. The settings of webheads check further rules. */
+/** An additional public OAuth client, without a secret. The webhead's settings schema validates it further. */
 const oauthClient = z.strictObject({
   id: name('16 hexadecimal digits', /^[0-9a-f]{16}$/),
-  /** The name that people see when they are asked to allow the client. */
-  name: name('1 to 64 letters, digits, blanks, dots and hyphens', /^\w[\w .-]{0,63}$/),
+  /** The name that users see on the consent page. */
+  name: name('1 to 64 letters, digits, spaces, dots and hyphens', /^\w[\w .-]{0,63}$/),
   redirectUri: name('a URL of up to 256 characters', /^[a-z][\w@%+=:,./?&~-]{1,255}$/),
-  scope: name('up to 256 characters: scopes with blanks between them', /^[\w:./ -]{1,256}$/),
-  /** It signs in to accounts itself, as Firefox does, and needs no page for it. */
+  scope: name('up to 256 characters of space-separated scopes', /^[\w:./ -]{1,256}$/),
+  /** Whether the client signs users in itself, as Firefox does, without an authorization page. */
   isBrowser: trueOrFalse.optional(),
 });
 
@@ -107,9 +107,9 @@ const idpKeyNames = (max: number) => listOf(idpKeyName, { min: 1, max, allowed: 
 
 /** The keys that sign certificates, if they are in AWS KMS. lib/secrets/idp-keys.ts describes how to rotate them. */
 const idpKeysInKms = z.strictObject({
-  /** All keys, in each region that serves. A name is never reused for another key. */
+  /** The keys to create in each serving region. Never reuse a name for another key. */
   keys: idpKeyNames(8),
-  /** The published keys, by which relying services verify certificates. The first one signs. */
+  /** The keys that relying services use to verify certificates. The first one signs. */
   published: idpKeyNames(4),
 });
 
@@ -132,7 +132,7 @@ const twoRegions = z.strictObject({
     dbwriter: clusterSize,
     tokenserver: clusterSize,
   }),
-  /** In each region that serves. */
+  /** The instance type and the number of log routers in each serving region. */
   logRouters: z.strictObject({ instanceType, machines: whole(1, 50) }),
   ring,
   witness,
@@ -149,7 +149,7 @@ const twoRegions = z.strictObject({
     volumeGiB: whole(10, 3000),
     daysKept: whole(1, 90),
   }),
-  /** Load generators; none of them runs until an operator raises the group. */
+  /** Load generators. None runs until an operator scales the group up. */
   generators: z.strictObject({ instanceType, machinesMax: whole(1, 50) }).optional(),
   /** Requests that one address may send within five minutes before it is rate-limited. */
   requestsPerAddressMax: whole(100, 2_000_000),
@@ -162,23 +162,26 @@ const oneMachine = z.strictObject({
 
 /** One environment: dev is one instance; loadtest and prod have the clusters of `twoRegions`, which also describes a single region. */
 export const environmentSchema = z.strictObject({
-  /** Up to 16 characters: CloudFormation shortens the names of roles, and the deploy policy knows ours by the environment at their beginning. */
+  /**
+   * At most 16 characters, because CloudFormation truncates role names and the deploy policy matches them by this
+   * prefix.
+   */
   name: name(
     '2 to 16 lowercase letters and digits without hyphens, starting with a letter, for example devalice',
     /^[a-z][a-z0-9]{1,15}$/,
   ),
   account: name('twelve digits', /^\d{12}$/),
-  /** The first one is the primary, which has everything that exists only once. */
+  /** The first region is the primary, which hosts the shared resources. */
   regions: listOf(region, { min: 1, max: 3, allowed: 'from 1 to 3 regions' }),
   publicZone: z.strictObject({
     id: name('a hosted zone id, for example Z0123456789ABCDEFGHIJ', /^Z[A-Z0-9]{8,31}$/),
     name: domainName,
   }),
-  /** How clients reach the accounts service. */
+  /** The public domain name of the accounts service. */
   accountsName: domainName,
-  /** How clients reach the token servers. */
+  /** The public domain name of the token servers. */
   tokensName: domainName,
-  /** OAuth clients, beside Firefox, that may get access tokens. All of them go into the user data of a machine, which holds 16 KB. */
+  /** OAuth clients other than Firefox that may get access tokens. The list must fit in the 16 KB of EC2 user data. */
   oauthClients: listOf(oauthClient, { min: 1, max: 16, allowed: 'from 1 to 16 clients' }).optional(),
   /** Client addresses and CIDR ranges to which the service's per-address rate limits do not apply. The firewall's limit still does. */
   rateLimitExempt: listOf(
@@ -198,7 +201,7 @@ export const environmentSchema = z.strictObject({
     ],
     { error: 'ses with its sender, or sink' },
   ),
-  /** The address that gets notices of alarms and of the budget. */
+  /** The email address for alarm and budget notifications. */
   operatorsMailbox: mailbox,
   budgetDollarsAMonth: whole(1, 100_000),
   /** Added to every stack, resource, instance, volume and image of the environment. Running instances get them when they are replaced. */
@@ -206,9 +209,9 @@ export const environmentSchema = z.strictObject({
   images,
   /** The account that bakes this environment's recorded images and shares them with it, for example prod's. @default - its own */
   imagesAccount: name('twelve digits', /^\d{12}$/).optional(),
-  /** Stateful resources outlive their stacks, and stacks refuse to be deleted. */
+  /** Whether to retain stateful resources on stack deletion and enable termination protection. */
   keepsData: trueOrFalse,
-  /** When the environment deletes itself. Required for two regions that keep no data, and allowed only there. */
+  /** When the environment deletes itself. Required for `twoRegions` without `keepsData`, and not allowed otherwise. */
   lifetime: lifetime.optional(),
   shape: z.union([z.strictObject({ oneMachine }), z.strictObject({ twoRegions })], {
     error: 'oneMachine or twoRegions',
@@ -223,7 +226,7 @@ export type TwoRegions = z.infer<typeof twoRegions>;
 export type OneMachine = z.infer<typeof oneMachine>;
 export type ClusterSize = z.infer<typeof clusterSize>;
 
-/** The first characters of a release's hash, as machines name it at `/__version__`. */
+/** A prefix of the release's hash, as reported by `/__version__`. */
 const releaseId = name('12 hexadecimal digits', /^[0-9a-f]{12}$/);
 
 const record = z.strictObject({
@@ -232,7 +235,7 @@ const record = z.strictObject({
   /** Other accounts that may launch it. */
   sharedWith: listOf(name('twelve digits', /^\d{12}$/), { min: 1, max: 100, allowed: '1 to 100 accounts' }).optional(),
   amis: z.record(regionName, amiId),
-  /** The release in it, whose file in `regions/releases` says what it reads. Absent in records of the first release, which had no such file. */
+  /** The image's release, which has a file in `regions/releases`. Absent in records written by the first release. */
   release: releaseId.optional(),
 });
 
@@ -245,10 +248,10 @@ export const recordedImagesSchema = z.strictObject({
 export type RecordedImages = Readonly<z.infer<typeof recordedImagesSchema>>;
 
 const unitName = name('the name of a unit, for example picl-idp-webhead.service', /^picl-idp-[a-z-]+\.service$/);
-const migrationName = name('the name of a step, for example 0001-accounts', /^\d{4}-[a-z0-9-]+$/);
+const migrationName = name('the name of a migration, for example 0001-accounts', /^\d{4}-[a-z0-9-]+$/);
 const settingName = name('the name of a setting, for example WEBHEAD_PORT', /^[A-Z][A-Z0-9_]{1,127}$/);
 
-/** What a program does when a setting is not set: it does not start, goes without, or takes its default. */
+/** Whether a setting is required, is optional or has a default. */
 const unset = z.union(
   [
     z.enum(['required', 'optional'], { error: 'required or optional' }),
@@ -257,14 +260,14 @@ const unset = z.union(
   { error: 'required, optional or a default' },
 );
 
-/** The settings and units that a release knows. A bake writes it. */
+/** The settings and systemd units that a release supports. A bake writes this record. */
 const recordedRelease = z.strictObject({
-  /** The commit of its sources. Absent where they were not committed. */
+  /** The source commit. Absent if the release was built from uncommitted changes. */
   commit: name('40 hexadecimal digits', /^[0-9a-f]{40}$/).optional(),
   units: listOf(unitName, { min: 1, max: 100, allowed: 'from 1 to 100 units' }),
-  /** The steps of the ring's schema that its services need. Absent in older records. */
-  migrations: listOf(migrationName, { min: 0, max: 1000, allowed: 'at most 1000 steps' }).optional(),
-  /** Every setting that it knows, by the name of the settings file and its own. */
+  /** The Cassandra migrations that the release requires. Absent in older records. */
+  migrations: listOf(migrationName, { min: 0, max: 1000, allowed: 'at most 1000 migrations' }).optional(),
+  /** The supported settings, keyed by settings file and then by setting name. */
   settings: z.record(
     name('the name of a settings file, for example webhead', /^[a-z][a-z-]*$/),
     z.record(settingName, unset),
@@ -273,7 +276,7 @@ const recordedRelease = z.strictObject({
 
 export type RecordedRelease = Readonly<z.infer<typeof recordedRelease>>;
 
-/** The releases on record, by their ids. */
+/** The recorded releases, keyed by ID. */
 export const recordedReleasesSchema = z.record(releaseId, recordedRelease);
 
 export type RecordedReleases = Readonly<z.infer<typeof recordedReleasesSchema>>;

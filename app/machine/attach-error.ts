@@ -1,4 +1,7 @@
-/** Why a machine could not attach its volume, interface or address. Nothing that existed was changed. */
+/**
+ * The error thrown when an instance cannot attach its volume, network interface or Elastic IP. Existing data is
+ * unchanged.
+ */
 
 export type AttachErrorCode =
   | 'METADATA_UNAVAILABLE'

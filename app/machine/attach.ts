@@ -1,4 +1,4 @@
-/** Attaches a machine's volume, then its address, at boot before its role starts. Both outlive the machine. */
+/** Attaches an instance's persistent EBS volume and Elastic IP at boot, before its service starts. */
 
 import type { AttachConfig } from './config.ts';
 import { associateAddress, attachVolume, type Ec2Parts } from './ec2.ts';
@@ -10,16 +10,16 @@ const POLL_EVERY_MS = 2000;
 
 interface AttachParts extends Ec2Parts {
   readonly machine: MachineIdentity;
-  /** The folder that lists devices by serial number. */
+  /** The directory that lists block devices by serial number. */
   readonly devicesFolder: string;
   readonly now: () => number;
-  /** @default 2,000: EC2 counts the calls of all machines of an account together */
+  /** @default 2,000, because EC2 throttles API calls per account */
   readonly pollEveryMs?: number;
 }
 
 /**
- * Attaches and mounts the volume, and associates the address. Skips what is done, so it can run at every boot and after a failure.
- * The address comes last: traffic follows it, and must find the data.
+ * Attaches and mounts the volume, then associates the Elastic IP, so that the data is available before traffic arrives.
+ * It is idempotent and can run at every boot or after a failure.
  * @throws AttachError
  */
 export async function attach(parts: AttachParts, config: AttachConfig): Promise<void> {
@@ -33,9 +33,9 @@ export async function attach(parts: AttachParts, config: AttachConfig): Promise<
   const device = await deviceOf(volumeId, devicesFolder, pollOptions);
   log.info({ volumeId, device }, 'device found');
   const made = await ensureFileSystem(device);
-  log.info({ device, made }, 'file system there');
+  log.info({ device, made }, 'file system ready');
   const mountPoint = config.ATTACH_MOUNT_POINT;
-  // Before the mount: whoever finds the rows knows where they are from.
+  // Record the snapshot before mounting, so that no process mistakes restored data for current data.
   if (snapshotId !== undefined) await writeOrigin(mountPoint, { volumeId, snapshotId });
   const mounted = await ensureMounted(device, mountPoint);
   log.info({ device, mountPoint, mounted }, 'file system mounted');

@@ -1,29 +1,29 @@
-/** Decides which volume or network interface belongs to a machine, and the next step to attach it. Pure functions. */
+/** Pure functions that select an instance's volume or network interface and decide the next step to attach it. */
 
 import { AttachError, type AttachErrorCode } from './attach-error.ts';
 import type { Tag } from './ec2.ts';
 
-/** What volumes and network interfaces have in common. */
+/** An EBS volume or a network interface. */
 export interface Attachable {
   readonly id: string;
   readonly zone: string | undefined;
-  /** The state in the words of EC2: `available` when it is not attached. */
+  /** The EC2 state: `available` if the resource is not attached. */
   readonly state: string | undefined;
   readonly attachments: readonly Attachment[];
 }
 
 export interface Attachment {
-  /** The id of the instance that has it, or another owner that EC2 names. */
+  /** The ID of the attached instance, or another owner that EC2 reports. */
   readonly holder: string | undefined;
   readonly state: string | undefined;
 }
 
-/** The words of log lines and errors for a kind. */
+/** The names and error codes for one resource type. */
 export interface AttachableKind {
   readonly name: string;
-  /** The member of log lines that has its id. */
+  /** The log field for the resource ID. */
   readonly idName: 'interfaceId' | 'volumeId';
-  /** The EC2 action that attaches one. */
+  /** The EC2 API action that attaches the resource. */
   readonly attachAction: string;
   readonly notFound: AttachErrorCode;
   readonly ambiguous: AttachErrorCode;
@@ -36,8 +36,8 @@ type AttachStep =
   | { readonly step: 'wait'; readonly why: string };
 
 /**
- * Finds the one that has the machine's tag and is in its zone.
- * @throws AttachError, when there is none or more than one: only people can say which of two holds the data.
+ * Returns the only tagged resource in the instance's zone.
+ * @throws AttachError if there is none, or if there are several: an operator must decide which one holds the data.
  */
 export function attachableInZone<One extends Attachable>(
   tagged: readonly One[],
@@ -46,19 +46,25 @@ export function attachableInZone<One extends Attachable>(
   const living = tagged.filter(({ state }) => state !== 'deleting' && state !== 'deleted');
   const here = living.filter((one) => one.zone === zone);
   const [own, ...others] = here;
-  const wanted = `one ${kind.name} must have the tag ${tag.key}=${tag.value} in zone ${zone}`;
+  const wanted = `expected one ${kind.name} with the tag ${tag.key}=${tag.value} in zone ${zone}`;
   if (own === undefined) {
     const elsewhere = living.map((one) => `${one.id} in ${one.zone}`).join(', ');
-    throw new AttachError(kind.notFound, `${wanted}, none has${elsewhere === '' ? '' : `; it has ${elsewhere}`}`);
+    throw new AttachError(
+      kind.notFound,
+      `${wanted}, found none${elsewhere === '' ? '' : `; other zones have ${elsewhere}`}`,
+    );
   }
   if (others.length > 0) {
     const ids = here.map(({ id }) => id).join(', ');
-    throw new AttachError(kind.ambiguous, `${wanted}, ${here.length} have: ${ids}`);
+    throw new AttachError(kind.ambiguous, `${wanted}, found ${here.length}: ${ids}`);
   }
   return own;
 }
 
-/** The next step. An attachment to another machine is waited for and never detached by force: that machine may still write. */
+/**
+ * Decides whether to use, attach or wait for a resource. It never force-detaches, because the other instance may still
+ * be writing.
+ */
 export function nextAttachStep(
   { state, attachments }: Pick<Attachable, 'state' | 'attachments'>,
   instanceId: string,
@@ -66,9 +72,9 @@ export function nextAttachStep(
   const living = attachments.filter((attachment) => attachment.state !== 'detached');
   const foreign = living.find(({ holder }) => holder !== instanceId);
   if (foreign !== undefined)
-    return { step: 'wait', why: `${foreign.holder ?? 'somebody'} holds it (${foreign.state})` };
+    return { step: 'wait', why: `in use by ${foreign.holder ?? 'an unknown owner'} (${foreign.state})` };
   const [own] = living;
   if (own?.state === 'attached') return { step: 'use' };
-  if (own !== undefined) return { step: 'wait', why: `it is ${own.state} at this machine` };
-  return state === 'available' ? { step: 'attach' } : { step: 'wait', why: `it is ${state}` };
+  if (own !== undefined) return { step: 'wait', why: `the attachment to this instance is ${own.state}` };
+  return state === 'available' ? { step: 'attach' } : { step: 'wait', why: `the state is ${state}` };
 }

@@ -1,4 +1,4 @@
-/** Tells a new EBS volume from one that was written to, by sampling its blocks. */
+/** Detects whether an EBS volume has ever been written to, by sampling its blocks. */
 
 import { type FileHandle, open } from 'node:fs/promises';
 import { deflateRawSync } from 'node:zlib';
@@ -38,7 +38,7 @@ export function sampledRanges(deviceBytes: number): readonly ByteRange[] {
 
 /**
  * Looks for a sampled block that was written to. EBS returns zeros or, on an encrypted volume, pseudorandom bytes for an unwritten block.
- * Metadata is neither: it compresses. Encrypted data without any header cannot be told from an unwritten block.
+ * Metadata is neither: it compresses. Encrypted data without any header is indistinguishable from an unwritten block.
  * @returns the block's offset in bytes, or undefined if every sample looks unwritten.
  * @throws AttachError DEVICE_UNREADABLE, because a block that cannot be read may hold data.
  */

@@ -1,34 +1,34 @@
-/** Settings of the program that attaches a machine's volume and address. */
+/** Settings for `machine.js attach`, which attaches an instance's volume and Elastic IP. */
 
 import * as z from 'zod';
 import { absolutePath, type Environment, integerFrom, readConfig, text } from '../platform/config.ts';
 
 const HOUR_MS = 3_600_000;
 
-/** A tag of a resource, which a template gives to one resource of its kind in a zone. */
+/** An EC2 tag that identifies one resource of its type in a zone. */
 export const tag = text('a tag as KEY=VALUE, each of letters, digits and _.:/@-', (value) =>
   /^[\w.:/@-]{1,128}=[\w.:/@-]{1,256}$/.test(value),
 ).transform((value) => ({ key: value.slice(0, value.indexOf('=')), value: value.slice(value.indexOf('=') + 1) }));
 
-/** Stricter than platform's: the name becomes part of the host that a machine calls, so only names of real AWS regions are allowed. */
+/** Stricter than the shared region schema, because the value becomes part of the EC2 endpoint's host name. */
 const region = text('an AWS region, for example us-east-1', (value) => /^[a-z]{2}(-[a-z]+)+-\d$/.test(value));
 
-/** Settings of `machine.js attach`. The topology renders the same schema. */
+/** The CDK app validates user data against this schema too. */
 export const ATTACH_SETTINGS = z.strictObject({
   ATTACH_REGION: region,
-  ATTACH_VOLUME_TAG: tag.describe('which volume the machine takes: the one with this tag in its zone'),
-  ATTACH_MOUNT_POINT: absolutePath.describe('where the file system of the volume is mounted'),
-  ATTACH_ADDRESS_ALLOCATION_TAG: tag.optional().describe('which elastic address the machine takes; none when not set'),
+  ATTACH_VOLUME_TAG: tag.describe("the tag of the EBS volume to attach, in the instance's zone"),
+  ATTACH_MOUNT_POINT: absolutePath.describe('the directory on which to mount the volume'),
+  ATTACH_ADDRESS_ALLOCATION_TAG: tag.optional().describe('the tag of the Elastic IP to associate; none if unset'),
   ATTACH_WAIT_MS_MAX: integerFrom(1, HOUR_MS).describe(
-    'how long all waits may take together: for the machine before to let the volume go, and for the device to appear',
+    'the total time to wait for the previous instance to release the volume and for the device to appear',
   ),
 });
 
 export type AttachConfig = Readonly<z.infer<typeof ATTACH_SETTINGS>>;
 
 /**
- * Reads what a machine attaches from variables that begin with ATTACH_.
- * @throws one ConfigError that names every fault.
+ * Reads the ATTACH_* environment variables.
+ * @throws ConfigError that lists every invalid setting.
  */
 export function readAttachConfig(environment: Environment): AttachConfig {
   return readConfig('ATTACH_', ATTACH_SETTINGS, environment);

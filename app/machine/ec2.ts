@@ -1,4 +1,4 @@
-/** EC2 calls of a machine for itself: attach its volume or interface, and associate its address. */
+/** EC2 API calls with which an instance attaches its volume, network interface and Elastic IP. */
 
 import {
   type Address,
@@ -16,9 +16,12 @@ import { type Attachable, type AttachableKind, attachableInZone, nextAttachStep 
 import { type PollOptions, pollUntil } from './poll.ts';
 
 const CALL_MS_MAX = 15_000;
-/** EC2 requires a name, but Nitro names the device differently: the machine finds it by the volume's id. */
+/** EC2 requires a device name, but Nitro instances ignore it. The device is located by volume ID instead. */
 const DEVICE_NAME = '/dev/sdf';
-/** Error codes of EC2 that mean "try again": another machine was faster, or EC2 does not list this instance as running yet. */
+/**
+ * These errors mean that another instance attached the resource first, or that EC2 does not yet list this instance as
+ * running.
+ */
 const NOT_YET = ['VolumeInUse', 'InvalidNetworkInterface.InUse', 'IncorrectState', 'IncorrectInstanceState'];
 
 const VOLUME: AttachableKind = {
@@ -40,25 +43,25 @@ export interface Ec2Parts {
   readonly log: Log;
 }
 
-/** Which volume or interface is wanted, and for which machine. */
+/** Identifies the resource to attach and the instance to attach it to. */
 export interface AttachTarget {
   readonly tag: Tag;
   readonly zone: string;
   readonly instanceId: string;
 }
 
-/** How EC2 is asked about a kind of thing. */
+/** The EC2 operations for one resource type. */
 interface AttachMethods<One extends Attachable> {
   readonly kind: AttachableKind;
-  /** Returns those with the tag. */
+  /** Lists the resources that have the tag. */
   readonly describe: () => Promise<readonly One[]>;
-  /** Throws when the one that was found must not be attached. @default - any may be */
+  /** Throws if the resource must not be attached. @default - no check */
   readonly check?: (one: One) => void;
   readonly attach: (one: One, limits: CallLimits) => Promise<unknown>;
 }
 
 interface AttachableVolume extends Attachable {
-  /** Of the snapshot that it was made of. */
+  /** The snapshot that the volume was created from, if any. */
   readonly snapshotId: string | undefined;
 }
 
@@ -67,8 +70,8 @@ interface CallLimits {
 }
 
 /**
- * Attaches the machine's volume, once no other machine has it; a volume that is attached already stays as it is.
- * @throws AttachError VOLUME_NOT_FOUND, VOLUME_AMBIGUOUS, EC2_REFUSED, or VOLUME_NOT_ATTACHED with who holds it.
+ * Attaches the instance's volume as soon as it is free. Does nothing if it is already attached to this instance.
+ * @throws AttachError VOLUME_NOT_FOUND, VOLUME_AMBIGUOUS, EC2_REFUSED, or VOLUME_NOT_ATTACHED with the current owner.
  */
 export async function attachVolume(
   parts: Ec2Parts,
@@ -98,10 +101,10 @@ function attachableVolume({
 }
 
 /**
- * Attaches the machine's volume or interface, once no other machine has it; leaves it as it is when it is attached already.
- * Of any number of machines that race for it EC2 gives it to one; the others wait until that machine ends.
- * @returns what is attached.
- * @throws AttachError of the kind, or EC2_REFUSED.
+ * Attaches a volume or network interface as soon as it is free. Does nothing if it is already attached to this
+ * instance. If several instances race, EC2 lets one win, and the others wait for that instance to terminate.
+ * @returns the attached resource.
+ * @throws AttachError with one of the codes in `kind`, or EC2_REFUSED.
  */
 export async function attachOwn<One extends Attachable>(
   { log }: Pick<Ec2Parts, 'log'>,
@@ -125,14 +128,14 @@ export async function attachOwn<One extends Attachable>(
   throw new AttachError(kind.notAttached, `${last.id} could not be attached in time: ${last.why}`);
 }
 
-/** @returns what to wait for now. */
+/** Requests the attachment and returns the reason to keep polling. */
 async function tryToAttach(
   { attachAction }: AttachableKind,
   attach: (limits: CallLimits) => Promise<unknown>,
 ): Promise<string> {
   try {
     await ask(attachAction, attach);
-    return 'it was asked for';
+    return 'attachment requested';
   } catch (error) {
     const cause = error instanceof AttachError ? error.cause : undefined;
     if (cause instanceof Error && NOT_YET.includes(cause.name)) return `${cause.name}: ${cause.message}`;
@@ -141,9 +144,9 @@ async function tryToAttach(
 }
 
 /**
- * Gives the machine its elastic address, even if another machine has it. Only the machine with the volume calls this, so
- * the machine that had the volume before is gone.
- * @returns the address.
+ * Associates the Elastic IP with the instance, even if another instance has it. This is safe because the caller already
+ * has the volume, so the previous instance is gone.
+ * @returns the public IP address.
  * @throws AttachError ADDRESS_NOT_FOUND, ADDRESS_AMBIGUOUS, EC2_REFUSED.
  */
 export async function associateAddress(
@@ -162,26 +165,26 @@ export async function associateAddress(
 
 function theAddress(tagged: readonly Address[], tag: Tag): Address {
   const [address, ...others] = tagged;
-  const wanted = `one elastic address must have the tag ${tag.key}=${tag.value}`;
-  if (address === undefined) throw new AttachError('ADDRESS_NOT_FOUND', `${wanted}, none has`);
+  const wanted = `expected one Elastic IP with the tag ${tag.key}=${tag.value}`;
+  if (address === undefined) throw new AttachError('ADDRESS_NOT_FOUND', `${wanted}, found none`);
   if (others.length > 0) {
     const ids = tagged.map(({ AllocationId }) => AllocationId).join(', ');
-    throw new AttachError('ADDRESS_AMBIGUOUS', `${wanted}, ${tagged.length} have: ${ids}`);
+    throw new AttachError('ADDRESS_AMBIGUOUS', `${wanted}, found ${tagged.length}: ${ids}`);
   }
   return address;
 }
 
-/** A filter by tag, for EC2's describe calls. */
+/** Builds a tag filter for EC2 Describe calls. */
 export function tagFilter({ key, value }: Tag) {
   return { Name: `tag:${key}`, Values: [value] };
 }
 
-/** One call to EC2, in bounded time. @throws AttachError EC2_REFUSED. */
+/** Calls EC2 with a timeout. @throws AttachError EC2_REFUSED. */
 export async function ask<Answer>(what: string, send: (limits: CallLimits) => Promise<Answer>): Promise<Answer> {
   try {
     return await send({ abortSignal: AbortSignal.timeout(CALL_MS_MAX) });
   } catch (cause) {
     const why = cause instanceof Error ? `${cause.name}: ${cause.message}` : String(cause);
-    throw new AttachError('EC2_REFUSED', `EC2 did not do ${what}: ${why}`, { cause });
+    throw new AttachError('EC2_REFUSED', `EC2 call ${what} failed: ${why}`, { cause });
   }
 }

@@ -1,4 +1,4 @@
-/** The file system of a machine's volume: found, made on a blank device alone, grown, and mounted. */
+/** Finds a volume's block device, formats it if it is blank, and mounts and grows its file system. */
 
 import { existsSync } from 'node:fs';
 import { mkdir, realpath } from 'node:fs/promises';
@@ -8,13 +8,13 @@ import { findWrittenBlock, readRange } from './blank-device.ts';
 import { command } from './command.ts';
 import { type PollOptions, pollUntil } from './poll.ts';
 
-/** Where the system names devices by their serial numbers. */
+/** udev links block devices here by serial number. */
 export const DEVICES_FOLDER = '/dev/disk/by-id';
 
-// XFS and not ext4 on all volumes, since one suits both uses: a ring node's large files are written side by side, which
-// its allocation groups allow, and neither it nor a queue of logs can run out of inodes that were counted beforehand.
+// XFS suits all volumes better than ext4: its allocation groups let Cassandra write large files in parallel, and it
+// allocates inodes dynamically, so neither Cassandra nor a log queue can run out of them.
 const FILE_SYSTEM = 'xfs';
-/** No set-user-id programs and no devices on a volume; and reading a file does not update its access time. */
+/** Disables setuid programs, device files and access time updates. */
 const MOUNT_OPTIONS = 'nosuid,nodev,noatime';
 /** `sb_inprogress` of the XFS superblock: mkfs sets it with its first write and clears it with its last. */
 const XFS_IN_PROGRESS = { offset: 126, length: 1 };
@@ -22,16 +22,16 @@ const XFS_IN_PROGRESS = { offset: 126, length: 1 };
 const EXIT_NOTHING_FOUND = 2;
 /** `findmnt` found nothing. */
 const EXIT_NOT_MOUNTED = 1;
-/** There when systemd is the first process. @see sd_booted(3) */
+/** Exists if the system was booted with systemd. @see sd_booted(3) */
 const SYSTEMD_FOLDER = '/run/systemd/system';
 const OUTSIDE_AND_WAIT = ['--quiet', '--collect', '--pipe', '--wait'];
 
-/** What `blkid` found on a device, by its names: TYPE, PTTYPE and so on. Empty when it found nothing. */
+/** The `blkid` fields of a device, such as TYPE and PTTYPE. Empty if the device has no signature. */
 type Signatures = Readonly<Record<string, string>>;
 
 /**
- * Waits until the system shows the volume's device.
- * @returns its path, for example /dev/nvme1n1.
+ * Waits for the volume's block device to appear.
+ * @returns the device path, for example /dev/nvme1n1.
  * @throws AttachError DEVICE_MISSING.
  */
 export async function deviceOf(volumeId: string, devicesFolder: string, pollOptions: PollOptions): Promise<string> {
@@ -72,7 +72,10 @@ function notBlank(device: string, reason: string): AttachError {
   );
 }
 
-/** Never formats again by itself: backup superblocks keep the flag, so a file system with data has it too after one was copied to its start. */
+/**
+ * Rejects an unfinished file system instead of reformatting it. Backup superblocks keep the in-progress flag, so a file
+ * system with data also has the flag if its superblock was restored from a backup.
+ */
 async function checkComplete(device: string): Promise<void> {
   const [inProgress] = await readRange(device, XFS_IN_PROGRESS);
   if (inProgress === 0) return;
@@ -84,14 +87,14 @@ async function checkComplete(device: string): Promise<void> {
 }
 
 /**
- * Mounts a device, unless it is mounted there, and grows its file system when the volume has grown.
- * @returns whether it was mounted just now.
+ * Mounts a device unless it is already mounted, and grows the file system to the size of the volume.
+ * @returns whether this call mounted the device.
  * @throws AttachError MOUNT_POINT_TAKEN, COMMAND_FAILED.
  */
 export async function ensureMounted(device: string, mountPoint: string): Promise<boolean> {
   const mounted = await mountedAt(mountPoint);
   if (mounted !== undefined && mounted !== device)
-    throw new AttachError('MOUNT_POINT_TAKEN', `${mounted} is mounted on ${mountPoint}, where ${device} belongs`);
+    throw new AttachError('MOUNT_POINT_TAKEN', `${mounted} is mounted on ${mountPoint} instead of ${device}`);
   if (mounted === undefined) {
     await mkdir(mountPoint, { recursive: true });
     await mount(device, mountPoint);
@@ -101,8 +104,8 @@ export async function ensureMounted(device: string, mountPoint: string): Promise
 }
 
 /**
- * Mounted by systemd where it runs: a mount made in a sandboxed unit would be invisible outside. Not by
- * `systemd-mount`, which waits for udev to know the device, and there is no udev in a container.
+ * Mounts through `systemd-run` if systemd is running, because a mount inside a sandboxed unit is invisible to other
+ * units. `systemd-mount` is unsuitable: it waits for udev, which containers do not have.
  */
 async function mount(device: string, mountPoint: string): Promise<void> {
   const parameters = ['--types', FILE_SYSTEM, '--options', MOUNT_OPTIONS, device, mountPoint];
@@ -116,7 +119,7 @@ async function signaturesOn(device: string): Promise<Signatures> {
   return Object.fromEntries(lines.map((line) => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)]));
 }
 
-/** @returns what is mounted there, the topmost when there are several. */
+/** Returns the device that is mounted at the path, or the topmost one if there are several. */
 async function mountedAt(mountPoint: string): Promise<string | undefined> {
   const found = await command(
     'findmnt',

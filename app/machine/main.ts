@@ -1,4 +1,4 @@
-/** The program that a machine runs for itself: `machine.js attach` at boot, and what its logs need. */
+/** Entry point of `machine.js`, which attaches an instance's volume at boot and manages its log agent and log files. */
 
 import { EC2Client } from '@aws-sdk/client-ec2';
 import { cleanLogs } from '../log-agent/cleaner.ts';
@@ -40,7 +40,7 @@ if (command !== undefined && parameters.length === 0) {
 async function runAttach(): Promise<void> {
   const config = readAttachConfig(process.env);
   const machine = await readMachineIdentity(process.env);
-  log.info({ ...machine }, 'machine known');
+  log.info({ ...machine }, 'instance identified');
   const ec2 = new EC2Client({ region: config.ATTACH_REGION, maxAttempts: ATTEMPTS_MAX });
   try {
     await attach({ ec2, log, machine, devicesFolder: DEVICES_FOLDER, now: Date.now }, config);
@@ -49,19 +49,19 @@ async function runAttach(): Promise<void> {
   }
 }
 
-/** Prepares the log agent, which is rsyslogd: its unit starts that afterwards. */
+/** Prepares the log agent (rsyslogd), which the systemd unit then starts. */
 async function runLogAgent(): Promise<void> {
   const config = readLogAgentConfig(process.env);
-  // Where the secret is read: the AWS SDK looks here, and a machine's region is also that of its secrets.
+  // The AWS SDK reads the agent's secret from this region, which is the instance's own.
   process.env['AWS_REGION'] ??= config.LOG_AGENT_REGION;
   const { instanceId } = await readMachineIdentity(process.env);
   const origin = { machine: instanceId, release: readReleaseVersion().release };
   await prepareLogAgent({ config, origin, folders: LOG_FOLDERS, log });
 }
 
-/** Gives rsyslogd the time for it. */
+/** Waits for rsyslogd to send the remaining log lines. */
 async function runSendLastLines(): Promise<void> {
-  if (!(await waitUntilSent(LOG_FOLDERS))) log.warn('the log agent stops before all lines are sent');
+  if (!(await waitUntilSent(LOG_FOLDERS))) log.warn('the log agent is stopping with unsent lines');
 }
 
 async function runCleanLogs(): Promise<void> {
@@ -77,5 +77,5 @@ function fail(error: unknown): void {
     process.exitCode = EXIT_CONFIG;
   } else if (error instanceof AttachError) log.error({ code: error.code }, error.message);
   else if (error instanceof SecretUnavailable) log.error({ err: error }, error.message);
-  else log.fatal({ err: error }, 'ended by an error that nothing handles');
+  else log.fatal({ err: error }, 'exiting after an unhandled error');
 }

@@ -1,4 +1,7 @@
-/** That a volume was made of a snapshot. Nothing on the volume can say so, so a file beside its mount point does. */
+/**
+ * Records the snapshot that a volume was restored from. The volume's contents do not show this, so it is stored in a
+ * file next to the mount point.
+ */
 
 import { existsSync } from 'node:fs';
 import { chmod, readFile, writeFile } from 'node:fs/promises';
@@ -11,11 +14,11 @@ const fileOf = (mountPoint: string) => `${mountPoint}.origin`;
 
 export async function writeOrigin(mountPoint: string, origin: Origin): Promise<void> {
   await writeFile(fileOf(mountPoint), JSON.stringify(origin), { flush: true });
-  // Root writes it, and the user of the role reads it.
+  // Root writes the file, and the service's user must be able to read it.
   await chmod(fileOf(mountPoint), 0o644);
 }
 
-/** @returns undefined for a volume that began empty. */
+/** @returns undefined if the volume was not created from a snapshot. */
 export async function readOrigin(mountPoint: string): Promise<Origin | undefined> {
   const file = fileOf(mountPoint);
   return existsSync(file) ? originSchema.parse(JSON.parse(await readFile(file, 'utf8'))) : undefined;

@@ -1,15 +1,15 @@
-/** Polls until a condition holds, up to a time limit that all waits of a run share. */
+/** Polling with a deadline that several waits can share. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface PollOptions {
-  /** Time of the last attempt, on the clock of `now`, in milliseconds. */
+  /** The deadline in milliseconds, on the clock of `now`. A final attempt runs at this time. */
   readonly endsAt: number;
   readonly pollEveryMs: number;
   readonly now: () => number;
 }
 
-/** Calls `look` until it returns a value. @returns that value, or undefined when the time is over. */
+/** Polls until the callback returns a value. @returns that value, or undefined after the deadline. */
 export async function pollUntil<Seen>(
   { endsAt, pollEveryMs, now }: PollOptions,
   look: () => Promise<Seen | undefined>,

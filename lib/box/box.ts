@@ -1,4 +1,4 @@
-/** The whole service on one machine. */
+/** The box: all services on a single EC2 instance. */
 
 import { Construct, type IDependable } from 'constructs';
 import { readBoxConfig } from '../../app/box/config.ts';
@@ -16,7 +16,7 @@ import { configurationSetSettings, sendsMail } from '../services/sends-mail.ts';
 
 const NAME = 'box';
 const MOUNT_POINT = '/var/lib/picl-idp';
-/** Port on loopback, to which the TLS server forwards requests for accounts. */
+/** The loopback port to which Caddy forwards requests for the accounts service. */
 const ACCOUNTS_PORT = 9000;
 const TOKENS_PORT = 9002;
 const STORAGE_PORT = 8000;
@@ -27,16 +27,17 @@ export interface BoxProps {
   readonly zone: Zone;
   readonly network: RegionNetwork;
   readonly image: StartImage;
-  /** Resources that must exist before the machine: its image. */
+  /** Resources that must exist before the instance launches, such as its image. */
   readonly after: readonly IDependable[];
   readonly size: OneMachine;
 }
 
 /**
- * One machine with every process on it, reached over HTTPS by names of the operator's choosing.
- * Resources: a machine that is kept in one zone, with a volume for accounts, secrets and certificates; an address that outlives the machine;
- * the names' records; a security group.
- * Failure behaviour: a machine that dies is started again and takes volume and address back, in some minutes; its zone's loss is its loss.
+ * One instance that runs every service and serves HTTPS on the environment's domain names.
+ * Resources: an instance in a fixed zone; a volume for accounts, secrets and certificates; an Elastic IP; DNS records;
+ * a security group.
+ * Failure behavior: a failed instance is replaced within minutes, and the new one attaches the volume and the Elastic
+ * IP. A zone outage takes the box down.
  */
 export class Box extends Construct {
   constructor(scope: Construct, id: string, props: BoxProps) {
@@ -83,7 +84,7 @@ export class Box extends Construct {
   }
 }
 
-/** @throws ConfigError that names each setting that the box would refuse. */
+/** @throws ConfigError that lists every invalid box setting. */
 function boxSettings(environment: Environment, region: Region): Settings {
   const { mail } = environment;
   return checkedSettings(readBoxConfig, {
@@ -96,7 +97,7 @@ function boxSettings(environment: Environment, region: Region): Settings {
     BOX_STORAGE_PORT: STORAGE_PORT,
     ...clientSettings('BOX_OAUTH_CLIENTS', environment),
     ...exemptSettings('BOX_RATE_LIMIT_EXEMPT', environment),
-    // The volume has several owners: its top folder is root's, as the units of the box and of Caddy say.
+    // The box and Caddy share the volume. Root owns its top directory, and each systemd unit gets a subdirectory.
     BOX_DATA_FOLDER: `${MOUNT_POINT}/box`,
     ...(mail.via === 'ses'
       ? {
@@ -109,7 +110,7 @@ function boxSettings(environment: Environment, region: Region): Settings {
   });
 }
 
-/** What `picl-idp.caddyfile` asks for. */
+/** The variables that `picl-idp.caddyfile` uses. */
 function caddySettings(environment: Environment): Settings {
   return {
     CADDY_SITE: environment.accountsName,

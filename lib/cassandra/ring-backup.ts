@@ -1,4 +1,4 @@
-/** The second line of the ring's backups: a snapshot of each node's volume every day, in two regions. */
+/** Daily EBS snapshots of the Cassandra volumes, stored in both serving regions. */
 
 import { CfnBackupPlan, CfnBackupSelection, CfnBackupVault } from 'aws-cdk-lib/aws-backup';
 import { CfnRole } from 'aws-cdk-lib/aws-iam';
@@ -10,23 +10,23 @@ import { allowed, assumedBy, type PolicyStatement, policy } from '../machine/pol
 import { BACKUP_TAG, backupTagValue, ec2Arn, ringKeyAlias } from '../names.ts';
 import { retainWith } from '../retention.ts';
 
-/** Longer than a fault may go unnoticed, shorter than the rows that say that an account has ended stay. */
+/** Long enough to notice data damage, and shorter than the retention of the rows that mark deleted accounts. */
 export const RETENTION_DAYS = 35;
 /** The shortest retention that the vault's lock allows. */
 const RETENTION_DAYS_MIN = 7;
 const RETENTION_DAYS_MAX = 90;
-/** At night in both regions. UTC */
+/** 09:00 UTC is at night in both sample regions. */
 const EVERY_DAY = 'cron(0 9 * * ? *)';
 const START_MINUTES = 60;
-/** A snapshot that takes longer is cancelled, and an alarm rings. */
+/** AWS Backup cancels a job that takes longer, and an alarm fires. */
 const COMPLETION_MINUTES = 480;
 
-/** Whether a region's ring nodes are backed up: see `RingBackup` for those that are not. */
+/** Whether a region's Cassandra nodes are backed up. `RingBackup` explains the exceptions. */
 export function isBackedUp(environment: Environment, region: Region): boolean {
   return environment.keepsData && !isWitness(environment, region);
 }
 
-/** By these tags the plan finds a volume; none where nothing is backed up. */
+/** The tags by which the backup plan selects a volume. Empty if the region has no backups. */
 export function backupTags(environment: Environment, region: Region): Readonly<Record<string, string>> {
   return isBackedUp(environment, region) ? { [BACKUP_TAG]: backupTagValue(environment) } : {};
 }
@@ -34,20 +34,23 @@ export function backupTags(environment: Environment, region: Region): Readonly<R
 export interface RingBackupProps {
   readonly environment: Environment;
   readonly region: Region;
-  /** The key of the volumes, and so of their snapshots; copies from other regions are encrypted with it too. */
+  /** The KMS key of the volumes and their snapshots. It also encrypts copies from other regions. */
   readonly keyArn: string;
 }
 
 /**
- * Daily snapshots of a serving region's ring volumes, and copies of them in the other serving region, if there is one.
- * Resources: a locked vault, retained; a plan; the choice of volumes, by tag; the role that takes snapshots.
- * The lock is in governance mode: it refuses every early deletion, by anybody, until somebody with the right to lift locks lifts it,
- * which is on the record. Compliance mode cannot be lifted, not by AWS either: then a mistyped number of days, or an account that must go,
- * stays for good. To choose it, add `changeableForDays`: the lock can then be removed for at least three days.
- * Environments that do not keep data have none: snapshots would outlive the night, and a vault with snapshots cannot be deleted. Nor has a
- * witness's region: it has only claims, which both other regions have and back up.
- * A snapshot has tables and commit log as a power cut would leave them: `picl-idp ring restore` starts nodes on it.
- * Failure behaviour: a missed day is made up by the next one. With a region lost, its last copies are in the other one.
+ * Takes daily snapshots of a serving region's Cassandra volumes and copies them to the other serving region, if any.
+ * Snapshots are crash-consistent; `picl-idp ring restore` starts nodes from them.
+ * Resources: a retained, locked vault; a backup plan; a tag-based selection; the backup role.
+ * Failure behavior: the next run makes up for a missed day. If a region is lost, the other region has its latest
+ * copies.
+ *
+ * The vault lock uses governance mode: early deletion is denied until an authorized user removes the lock, which is
+ * audited. Not even AWS can remove a compliance-mode lock, so a mistyped retention or data that must be erased would be
+ * stuck. To use compliance mode anyway, add `changeableForDays`, a grace period of at least three days.
+ *
+ * Environments without `keepsData` have no backups, because a vault with snapshots would block their nightly deletion.
+ * The witness has none either: it holds only claims, which both serving regions back up.
  */
 export class RingBackup extends Construct {
   readonly vaultName: string;
@@ -120,7 +123,7 @@ interface BackupRegions {
   readonly others: readonly Region[];
 }
 
-/** What AWS's own policy for backups allows, for snapshots of these volumes alone. */
+/** The permissions of AWS's managed backup policy, restricted to snapshots of these volumes. */
 function snapshotStatements(
   environment: Environment,
   regions: BackupRegions,
@@ -143,7 +146,7 @@ function snapshotStatements(
       ['backup:DescribeBackupVault', 'backup:CopyIntoBackupVault'],
       reached.map((one) => vaultArn(environment, one)),
     ),
-    // Recovery points get their names when they are made.
+    // Recovery point ARNs are not known in advance.
     allowed(['backup:CopyFromBackupVault'], ['*']),
     allowed(['kms:DescribeKey'], [keyArn]),
     allowed(['kms:CreateGrant'], [keyArn], forAws),
@@ -159,7 +162,7 @@ function snapshotStatements(
   ];
 }
 
-/** Findings about `*` in these statements, for resources whose names are not known in advance. */
+/** Wildcard ARNs for the resources whose IDs are not known in advance. */
 function openResources(environment: Environment, { region, others }: BackupRegions) {
   return {
     volumes: [ec2Arn(environment, region, 'volume/*')],
@@ -175,10 +178,10 @@ function findingsLeft(environment: Environment, regions: BackupRegions): Readonl
   return {
     ...reasons(
       ['*'],
-      'What describes snapshots and finds tags knows no resources, and recovery points are named as they are made.',
+      'The describe and tag actions have no resource-level permissions, and recovery point ARNs are generated.',
     ),
-    ...reasons(volumes, 'Volumes are told by the tag of the backup plan.'),
-    ...reasons(snapshots, 'Snapshots have no names before they are taken.'),
-    ...reasons(keysElsewhere, 'Another region gives its key an id that nobody knows here; it is told by its alias.'),
+    ...reasons(volumes, 'A condition restricts access to volumes with the backup tag.'),
+    ...reasons(snapshots, 'Snapshot IDs are not known in advance.'),
+    ...reasons(keysElsewhere, "The other region's key ID is unknown here, so a condition restricts access by alias."),
   };
 }

@@ -1,4 +1,4 @@
-/** Corrects a ring node's configuration every half hour, in case somebody changed it by hand. */
+/** A State Manager association that reverts configuration drift on Cassandra nodes every 30 minutes. */
 
 import { CfnAssociation, CfnDocument } from 'aws-cdk-lib/aws-ssm';
 import { Construct } from 'constructs';
@@ -6,11 +6,13 @@ import type { Environment, Region } from '../../regions/schema.ts';
 import { allowed, type PolicyStatement } from '../machine/policy.ts';
 import { ec2Arn } from '../names.ts';
 
-/** The node's own program, with the settings that its user data wrote at its first boot. */
+/** Runs with the settings that the instance's user data wrote at first boot. */
 const CORRECT =
   '/opt/picl-idp/node/bin/node --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js configuration correct';
 const TIMEOUT_SECONDS = 300;
-/** The shortest interval of State Manager. A cron expression, since with a rate State Manager would also run at once. */
+/**
+ * State Manager's shortest interval. This is a cron expression because a rate expression would also run immediately.
+ */
 const EVERY_HALF_HOUR = 'cron(0/30 * * * ? *)';
 
 export interface RingConfigurationProps {
@@ -23,12 +25,12 @@ function documentName({ name }: Environment): string {
 }
 
 /**
- * Corrects the configuration files of a region's ring nodes, one node at a time, and stops at the first error.
- * Resources: a document of Systems Manager, an association with every ring node of the environment, by their machines' tags.
- * It never restarts Cassandra: some settings change at once, the rest at the node's next start, which is up to an operator. Ring
- * groups begin empty, so the first runs find no machine. It waits for the next half hour also after it was changed, and after a machine
- * registered, which is minutes after a boot while Cassandra still starts.
- * Failure behaviour: a run that fails leaves the other nodes as they are, and is seen as not compliant; the ring does not notice.
+ * Corrects the configuration files of a region's Cassandra nodes, one node at a time, and stops at the first error. It
+ * never restarts Cassandra: some settings apply immediately, and the rest when an operator next restarts the node.
+ * It runs only on schedule, not when the association changes or an instance registers, because Cassandra is still
+ * starting at that point. The Auto Scaling groups start empty, so the first runs have no targets.
+ * Resources: an SSM document, and an association that targets the environment's Cassandra instances by tag.
+ * Failure behavior: a failed run skips the remaining nodes and is reported as noncompliant. Cassandra is not affected.
  */
 export class RingConfiguration extends Construct {
   constructor(scope: Construct, id: string, { environment }: RingConfigurationProps) {
@@ -67,11 +69,14 @@ export class RingConfiguration extends Construct {
   }
 }
 
-/** Permissions of the agent on a ring node for State Manager. The roles that have it leave `configurationFindings`. */
+/**
+ * The permissions that the SSM agent needs for State Manager. Acknowledge `configurationFindings` on roles that have
+ * them.
+ */
 export function configurationStatements({ environment, region }: RingConfigurationProps): readonly PolicyStatement[] {
   const document = `arn:aws:ssm:${region.name}:${environment.account}:document/${documentName(environment)}`;
   return [
-    // These actions cannot be limited to resources, or only to ids that exist after the machine started.
+    // These actions cannot be limited to resources, or only to IDs that are unknown until the instance launches.
     allowed(['ssm:ListAssociations', 'ssm:ListInstanceAssociations', 'ssm:PutComplianceItems'], ['*']),
     allowed(['ssm:DescribeDocument', 'ssm:GetDocument'], [document]),
     allowed(
@@ -81,10 +86,10 @@ export function configurationStatements({ environment, region }: RingConfigurati
   ];
 }
 
-/** Findings about roles with these statements. */
+/** The accepted cdk-nag findings for `configurationStatements`. */
 export function configurationFindings(props: RingConfigurationProps): Readonly<Record<string, string>> {
   return {
-    [`AwsSolutions-IAM5[Resource::${associations(props)}]`]: 'AWS names an association as it is made.',
+    [`AwsSolutions-IAM5[Resource::${associations(props)}]`]: 'AWS generates the association ID.',
   };
 }
 

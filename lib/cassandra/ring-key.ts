@@ -1,4 +1,4 @@
-/** The key that encrypts the disks of a region's ring nodes. */
+/** The KMS key for a region's Cassandra volumes. */
 
 import { CfnAlias, CfnKey } from 'aws-cdk-lib/aws-kms';
 import { Construct } from 'constructs';
@@ -13,12 +13,12 @@ export interface RingKeyProps {
 }
 
 /**
- * The key of a region's ring volumes, of their nodes' own disks and of their backups.
- * Resources: a key of KMS that is rotated each year, retained where data is kept; its alias.
- * Its policy names no role of ours, so that it depends on none: IAM policies of the account say who may use it. Auto Scaling's role has no
- * such policy that we could change, and is named.
- * Failure behaviour: while KMS is away, running nodes go on, since their machines hold the volumes' keys; none starts. A deleted key is the
- * loss of the region's ring.
+ * Encrypts the data volumes, root volumes and backups of a region's Cassandra nodes. The key policy delegates access to
+ * IAM, so the key depends on none of this app's roles. It names only Auto Scaling's service-linked role, whose IAM
+ * policy cannot be changed.
+ * Resources: a KMS key with yearly rotation, retained if `keepsData` is set, and its alias.
+ * Failure behavior: during a KMS outage, running nodes keep working with cached data keys, but no instance can launch.
+ * Deleting the key destroys the region's Cassandra data.
  */
 export class RingKey extends Construct {
   readonly keyArn: string;
@@ -39,7 +39,7 @@ export class RingKey extends Construct {
 
 function keyPolicy(environment: Environment): readonly PolicyStatement[] {
   const autoScaling = { AWS: autoScalingRoleArn(environment.account) };
-  // In a key's policy `*` is the key itself.
+  // In a key policy, `*` means this key.
   const theKey = '*';
   return [
     accountDecides(environment),

@@ -1,4 +1,4 @@
-/** One ring node: its address and its volume, which stay, and the machine that has them at present. */
+/** One Cassandra node: a persistent IP address and volume, and a replaceable instance. */
 
 import { CfnNetworkInterface } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
@@ -25,23 +25,24 @@ export interface RingMemberProps {
   readonly node: RingNode;
   readonly image: StartImage;
   readonly keyArn: string;
-  /** The group of the node's own address. */
+  /** The security group of the node's persistent network interface. */
   readonly nodes: SecurityGroup;
-  /** The group of its machine's other address, by which the machine reaches AWS and the log routers. */
+  /** The security group of the instance's primary interface, which it uses to reach AWS and the log routers. */
   readonly machines: SecurityGroup;
-  /** Permissions that every ring node has. */
+  /** Permissions that all Cassandra nodes share. */
   readonly statements: readonly PolicyStatement[];
-  /** Tags of its volume; a backup plan looks for one. */
+  /** Extra volume tags, such as the backup plan's selection tag. */
   readonly volumeTags: Readonly<Record<string, string>>;
 }
 
 /**
- * A ring node, with a name, an address and a volume that it keeps when its machine is replaced.
- * Resources: a network interface with its literal address, and its name in the private zone; a volume; an IAM role that may take these two
- * and the node's own secret, and nothing of another node; a launch template; an Auto Scaling group of none or one, which a deploy leaves as
- * it is. Interface and volume are retained where data is kept.
- * Failure behaviour: a machine that dies is started again in its zone, takes interface and volume back, and Cassandra goes on with its own
- * host id, without streaming. A new launch template waits until an operator's command takes the nodes one by one.
+ * A Cassandra node that keeps its name, IP address and volume when its instance is replaced.
+ * Resources: a network interface with a fixed IP address and a private DNS record; a volume; an IAM role limited to
+ * this node's interface, volume and secret; a launch template; an Auto Scaling group of at most one instance. The
+ * interface and the volume are retained if `keepsData` is set.
+ * Failure behavior: a failed instance is replaced in the same zone. The new instance attaches the interface and the
+ * volume, so Cassandra keeps its host ID and needs no streaming. A deploy never replaces the instance: a new launch
+ * template takes effect when an operator rolls the nodes.
  */
 export class RingMember extends Construct {
   readonly name: string;

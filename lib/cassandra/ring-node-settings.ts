@@ -1,4 +1,4 @@
-/** The settings of a ring node, about itself and the ring. */
+/** Builds the RING_NODE_* settings of a Cassandra node. */
 
 import { readRingNodeConfig } from '../../app/cassandra-node/config.ts';
 import type { Environment, Region, RingNode } from '../../regions/schema.ts';
@@ -7,9 +7,9 @@ import { secretReference } from '../names.ts';
 import { CQL_PORT, HEALTH_PORT, JMX_PORT, MANAGEMENT_PORT, STORAGE_PORT } from '../ports.ts';
 import { dataCentreOf, ringPlan, zoneOf } from './ring-plan.ts';
 
-/** Where a node's volume is mounted: the ring image prepares it. */
+/** The mount point of the data volume, which the Cassandra image prepares. */
 export const DATA_FOLDER = '/var/lib/cassandra';
-/** A folder of the ring image: `lib/image/steps/ring.sh` makes these folders. */
+/** `lib/image/steps/ring.sh` creates these two directories in the image. */
 const CONFIGURATION_FOLDER = '/etc/cassandra';
 const LIBRARY_FOLDER = '/opt/cassandra/lib';
 
@@ -17,14 +17,14 @@ interface RingNodeSettingsOptions {
   readonly environment: Environment;
   readonly region: Region;
   readonly node: RingNode;
-  /** As `KEY=VALUE`. */
+  /** The tag of the node's network interface, as `KEY=VALUE`. */
   readonly interfaceTag: string;
 }
 
-/** @throws ConfigError that names each setting that a ring node would refuse. */
+/** @throws ConfigError that lists every invalid node setting. */
 export function ringNodeSettings({ environment, region, node, interfaceTag }: RingNodeSettingsOptions): Settings {
   const { name: dataCentre, holds, replicationFactor } = dataCentreOf(environment, region);
-  // The same seeds for every node, in all regions: disjoint lists would make two rings.
+  // All nodes in all regions use the same seeds. Disjoint lists would form two clusters.
   const seeds = ringPlan(environment).nodes.filter(({ seed }) => seed);
   return checkedSettings(readRingNodeConfig, {
     RING_NODE_NAME: node.name,

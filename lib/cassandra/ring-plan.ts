@@ -1,4 +1,7 @@
-/** The planned ring of an environment: its nodes, their zones and sizes, and the numbers of replicas. Operators' commands read it too. */
+/**
+ * The planned Cassandra topology of an environment: nodes, zones, sizes and replication factors. The operator CLI reads
+ * it too.
+ */
 
 import { isWitness, twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region, RingNode, Zone } from '../../regions/schema.ts';
@@ -12,35 +15,36 @@ interface RingNodeSize {
   readonly volumeGiB: number;
 }
 
-/** How large the ring nodes of a region are. */
+/** The instance type and volume size of a region's Cassandra nodes. */
 export function ringNodeSize(environment: Environment, region: Region): RingNodeSize {
   const { ring, witness } = twoRegionsOf(environment);
   return isWitness(environment, region) && 'region' in witness ? witness : ring;
 }
 
-/** The zone of a ring node. @throws RangeError when its region has none of that name: a rule on regions forbids it. */
+/** Returns a node's zone. @throws RangeError if the region has no such zone, which validation rules out. */
 export function zoneOf(region: Region, { name, zone: zoneName }: RingNode): Zone {
   const zone = region.zones.find((one) => one.name === zoneName);
-  if (zone === undefined) throw new RangeError(`${name} stands in ${zoneName}, which is no zone of ${region.name}`);
+  if (zone === undefined)
+    throw new RangeError(`${name} is placed in ${zoneName}, which is not a zone of ${region.name}`);
   return zone;
 }
 
 interface DataCentre {
   /** The region's name. */
   readonly name: string;
-  /** `claims`: a witness, which breaks ties between the others and has no other rows. */
+  /** `claims` marks the witness, which stores only claims and breaks ties between the other regions. */
   readonly holds: 'everything' | 'claims';
   readonly replicationFactor: number;
 }
 
-/** A region as a data centre of the ring. */
+/** Describes a region as a Cassandra data center. */
 export function dataCentreOf(environment: Environment, region: Region): DataCentre {
   const { name } = region;
   if (isWitness(environment, region)) return { name, holds: 'claims', replicationFactor: WITNESS_REPLICAS };
   return { name, holds: 'everything', replicationFactor: twoRegionsOf(environment).ring.replicationFactor };
 }
 
-/** The whole ring, the witness last. @throws RangeError where the environment is one machine, which has none. */
+/** Describes the whole cluster, with the witness last. @throws RangeError for a single-instance environment. */
 export function ringPlan(environment: Environment) {
   const { name, regions } = environment;
   return {
@@ -53,7 +57,7 @@ export function ringPlan(environment: Environment) {
         rack: zoneOf(region, node).id,
         address: node.address,
         cqlPort: CQL_PORT,
-        // The witness is no seed, so that no node needs it to start.
+        // The witness is not a seed, so no node needs it in order to start.
         seed: node.seed && !isWitness(environment, region),
       })),
     ),

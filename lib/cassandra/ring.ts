@@ -1,4 +1,4 @@
-/** The part of the ring in one region. */
+/** One region's data center of the Cassandra cluster (the "ring"). */
 
 import { Construct } from 'constructs';
 import { isWitness } from '../../regions/derived.ts';
@@ -20,33 +20,35 @@ export interface RingProps {
   readonly environment: Environment;
   readonly region: Region;
   readonly network: RegionNetwork;
-  /** The group of the interface endpoints of AWS. */
+  /** The security group of the VPC interface endpoints. */
   readonly endpoints: SecurityGroup;
-  /** Where log lines go. */
+  /** The log routers that receive the nodes' logs. */
   readonly logs: Peer;
-  /** The image of a node's machine. */
+  /** Returns the image for a node's instance. */
   readonly imageOf: (node: RingNode) => StartImage;
 }
 
 /**
- * A region's ring nodes, and who may connect to them. A node's machine has two addresses: the node's own, for the ring and its clients, and
- * one that AWS chose, for calls to AWS and the log routers, at which nothing can connect to it.
- * Resources: a key; each node with its interface, volume and group; a security group for either address; the association that corrects
- * configuration; where the region serves, a balancer; where its data is kept, backups.
- * Failure behaviour: with a zone lost, two of three nodes are left, a quorum of every row in the region. The other regions go on without this
- * one. Nodes wait for a lost zone; nothing moves.
+ * A region's Cassandra nodes and their network rules. Each instance has two IP addresses: the node's fixed address for
+ * internode and client traffic, and a dynamic, outbound-only address for AWS APIs and the log routers.
+ * Resources: a KMS key; a `RingMember` per node; a security group for each of the two addresses; the configuration
+ * association; a load balancer in serving regions; backups if `keepsData` is set.
+ * Failure behavior: after a zone outage, two of three replicas remain, which is a local quorum. Nodes never move to
+ * another zone; they wait for theirs to recover. Other regions keep working without this one.
  */
 export class Ring extends Construct {
-  /** The group of the nodes' own addresses: a rule that allows a client to it opens Cassandra. */
+  /**
+   * The security group of the nodes' fixed addresses. Allow a client into this group to give it access to Cassandra.
+   */
   readonly nodes: SecurityGroup;
-  /** In the order of the region's data. */
+  /** In the order of `region.ringNodes`. */
   readonly members: readonly RingMember[];
   /**
-   * For operators, and for the nodes' health. Services do not use it, since their driver connects to every node itself and would take a
-   * balancer for one. Undefined in the witness's region: only other ring nodes connect to the witness.
+   * The load balancer for operator sessions and health checks. Services bypass it, because the driver connects to each
+   * node directly and would mistake it for a node. Undefined for the witness, which only other nodes connect to.
    */
   readonly balancer: TcpBalancer | undefined;
-  /** The vault of its backups; undefined without backups. */
+  /** The name of the backup vault, or undefined if the region has no backups. */
   readonly vaultName: string | undefined;
   private readonly machines: SecurityGroup;
 
@@ -87,16 +89,16 @@ export class Ring extends Construct {
       subnets: 'ring',
       host: 'ring',
       ports: [{ id: 'Cql', port: CQL_PORT }],
-      // Addresses, not instances: an instance would be reached at its machine's other address.
+      // Use IP targets, because an instance target would receive traffic on its primary interface.
       targets: region.ringNodes.map(({ address }) => address),
       health: { port: HEALTH_PORT, path: '/health' },
     });
     this.allowBalancer(this.balancer.group);
   }
 
-  /** The group of the balancer. @throws RangeError where there is none. */
+  /** The load balancer's security group. @throws RangeError in the witness region. */
   get balancerGroup(): SecurityGroup {
-    if (this.balancer === undefined) throw new RangeError(`${this.node.path} has no balancer: it is a witness's`);
+    if (this.balancer === undefined) throw new RangeError(`${this.node.path} is a witness and has no load balancer`);
     return this.balancer.group;
   }
 

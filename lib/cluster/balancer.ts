@@ -1,4 +1,4 @@
-/** Load balancers for HTTPS: one for each cluster, alone in front of it. */
+/** The Application Load Balancer in front of a service cluster. */
 
 import { CfnCertificate } from 'aws-cdk-lib/aws-certificatemanager';
 import { CfnListener, CfnListenerRule, CfnLoadBalancer, CfnTargetGroup } from 'aws-cdk-lib/aws-elasticloadbalancingv2';
@@ -11,9 +11,11 @@ import { HTTP_PORT, HTTPS_PORT } from '../ports.ts';
 /** TLS 1.2 and 1.3 with forward secrecy, and post-quantum key agreement, so that a future quantum computer cannot read traffic recorded today. */
 const TLS_POLICY = 'ELBSecurityPolicy-TLS13-1-2-Res-PQ-2025-09';
 
-/** Longer than any answer takes, shorter than the 75 s for which machines keep a connection. */
+/** Longer than the slowest response, and shorter than the services' 75 s keep-alive timeout. */
 const IDLE_SECONDS = 60;
-/** The path of Route 53's health checks. The answer is computed at most once a second, and these requests do not count against rate limits. */
+/**
+ * The path for Route 53 health checks. The response is computed at most once a second and is exempt from rate limits.
+ */
 export const HEARTBEAT_PATH = '/__heartbeat__';
 /**
  * A load balancer sends requests to a lost zone's targets until their health checks fail: at most 5 + 5 + 3 = 13 s with these values. The interval
@@ -25,37 +27,37 @@ const PROBES_TO_HEALTHY = 2;
 const PROBES_TO_UNHEALTHY = 2;
 
 export interface BalancerProps {
-  /** `public` balancers can be reached from the internet. */
+  /** A `public` load balancer is internet-facing. */
   readonly exposure: 'public' | 'internal';
   readonly subnetIds: readonly string[];
   readonly securityGroup: SecurityGroup;
   readonly vpcId: string;
-  /** Names on its certificate; the first one is the one that callers use most. */
+  /** The domain names for the certificate, with the primary name first. */
   readonly domainNames: readonly [string, ...string[]];
-  /** The public zone in which the authority validates that the names are ours. */
+  /** The public hosted zone for ACM's DNS validation. */
   readonly publicZoneId: string;
   readonly machinesPort: number;
   readonly deletionProtection: boolean;
-  /** How long a machine that is removed may finish its requests. */
+  /** How long a deregistered instance may take to finish its requests. */
   readonly drainSeconds: number;
 }
 
 /**
- * An HTTPS load balancer with TLS on both sides.
- * Resources: a balancer, a certificate from a public authority, a target group, a listener; a public one redirects HTTP to HTTPS, and has a
- * target group of its own for `/__heartbeat__`.
- * Failure behaviour: it runs in all zones and drops a lost one; it checks each machine by `/__lbheartbeat__` only, which no store outage
- * changes, so that an outage elsewhere never removes all machines.
+ * An Application Load Balancer that uses TLS to both clients and targets.
+ * Resources: a load balancer, an ACM certificate, a target group and a listener. A public load balancer also redirects
+ * HTTP to HTTPS and has a separate target group for `/__heartbeat__`.
+ * Failure behavior: it spans all zones and stops routing to a failed one. Its health check, `/__lbheartbeat__`, ignores
+ * dependencies, so a database outage never takes all instances out of service.
  */
 export class Balancer extends Construct {
   readonly arn: string;
   readonly dnsName: string;
   readonly hostedZoneId: string;
-  /** The balancer's name in metrics. */
+  /** The value of the `LoadBalancer` metric dimension. */
   readonly fullName: string;
-  /** Groups in which each machine must be. */
+  /** The target groups that every instance must join. */
   readonly targetGroupArns: readonly string[];
-  /** The name in metrics of the target group that answers clients. */
+  /** The value of the `TargetGroup` metric dimension for client traffic. */
   readonly targetGroupFullName: string;
   readonly certificateArn: string;
 
@@ -72,13 +74,13 @@ export class Balancer extends Construct {
         'deletion_protection.enabled': String(deletionProtection),
         'idle_timeout.timeout_seconds': String(IDLE_SECONDS),
         'routing.http.drop_invalid_header_fields.enabled': 'true',
-        // Appends the address that connected to the balancer, so that clients cannot forge theirs.
+        // Append the peer's address to X-Forwarded-For, so that clients cannot spoof their address.
         'routing.http.xff_header_processing.mode': 'append',
       }),
     });
     acknowledge(balancer, {
       'AwsSolutions-ELB2':
-        'An access log holds whole URLs, and so the codes of links in mails: machines log requests without them.',
+        'Access logs contain full URLs, including the codes in email links. Services log requests without those codes.',
     });
     const targetGroup = this.addTargets('Targets', props);
     this.certificateArn = this.addCertificate(props);
@@ -124,7 +126,7 @@ export class Balancer extends Construct {
     }).ref;
   }
 
-  /** Returns the listener for HTTPS. */
+  /** Returns the ARN of the HTTPS listener. */
   private addListeners(loadBalancerArn: string, targetGroupArn: string, exposure: BalancerProps['exposure']): string {
     const https = new CfnListener(this, 'Https', {
       loadBalancerArn,
@@ -148,8 +150,8 @@ export class Balancer extends Construct {
   }
 
   /**
-   * A second target group of the same machines, for health checks from the internet. Without a store they fail, many times
-   * a minute: counted with the answers to clients, these errors would look like those of people.
+   * Routes Route 53 health checks to a second target group with the same instances. During a database outage these
+   * checks fail many times a minute, which would distort the error rate of client requests.
    */
   private addHeartbeats(listenerArn: string, props: BalancerProps): string {
     const targetGroup = this.addTargets('HeartbeatTargets', props);
@@ -163,7 +165,7 @@ export class Balancer extends Construct {
   }
 }
 
-/** Lets anybody on the internet reach a public balancer. */
+/** Opens a public load balancer's HTTP and HTTPS ports to the internet. */
 export function allowInternet(
   scope: Construct,
   { securityGroup, name }: { securityGroup: SecurityGroup; name: string },

@@ -1,4 +1,4 @@
-/** A cluster: machines of one role without state, in subnets of their own behind a load balancer of their own. */
+/** A service cluster: stateless instances of one role, in dedicated subnets behind a dedicated load balancer. */
 
 import type { CfnUpdatePolicy } from 'aws-cdk-lib';
 import { CfnScalingPolicy } from 'aws-cdk-lib/aws-autoscaling';
@@ -18,30 +18,30 @@ import { allow, SecurityGroup } from '../network/security-group.ts';
 import { HTTPS_PORT, MACHINES_PORT } from '../ports.ts';
 import { allowInternet, Balancer } from './balancer.ts';
 
-/** Services stop within 30 s; the balancer waits as long. */
+/** Matches the 30 s that services may take to shut down. */
 const DRAIN_SECONDS = 30;
 const WARM_UP_SECONDS = 90;
 const HEALTHY_PERCENT_MIN = 100;
-/** A release adds one new machine for each three at a time. */
+/** An instance refresh launches one extra instance for every three in service. */
 const HEALTHY_PERCENT_MAX = 134;
 const CPU_PERCENT_TARGET = 50;
 
-/** What differs between clusters: a new cluster is one of these. */
+/** The role-specific configuration of a cluster. Define one to add a service. */
 export interface ClusterPlan {
   readonly role: MachineRole;
   readonly subnets: SubnetKind;
   readonly settings: Settings;
-  /** Settings without effect today, for releases that do not start without them. @default - none */
+  /** Obsolete settings that older releases still require. @default - none */
   readonly forOlderReleases?: Settings;
-  /** Names of settings that a release which does not know them goes without. @default - none: such a release is refused */
+  /** Settings to omit for a release that does not support them. @default - none: such a release fails synthesis */
   readonly onlyWhereKnown?: readonly string[];
   readonly statements: readonly PolicyStatement[];
-  /** Whether operators may open a session on a machine without breaking glass. */
+  /** Whether operators may open SSM sessions on the instances. */
   readonly sessions: boolean;
   readonly exposure: 'public' | 'internal';
-  /** Names by which callers know it; the first one is given to its balancer in the private zone when it is internal. */
+  /** The cluster's domain names. An internal cluster gets a private DNS record for the first one. */
   readonly domainNames: readonly [string, ...string[]];
-  /** Machines are added while they are busier than this on average. */
+  /** Whether the group scales on average CPU utilization. */
   readonly scalesWithLoad: boolean;
 }
 
@@ -56,13 +56,12 @@ export interface ClusterProps {
 }
 
 /**
- * A cluster of one role in one region.
- * Resources: a load balancer with its certificate, an Auto Scaling group with its launch template, an IAM role, a security group for each of
- * the two, and, where internal, a name in the private zone.
- * It keeps no state, so removing it loses none.
- * Failure behaviour: a machine that its balancer calls unhealthy is replaced; a lost zone's machines are started again in the other zones;
- * a new release replaces machines a few at a time, never below the number that ran, and goes no further than its first machines when those
- * do not become healthy. No outage of the store or of a neighbour replaces a machine, or stops a release.
+ * Runs one stateless service in one region. Deleting it loses no data.
+ * Resources: a load balancer with a certificate, an Auto Scaling group with a launch template, a security group for
+ * each, an IAM role, and a private DNS record if the cluster is internal.
+ * Failure behavior: unhealthy instances are replaced, in other zones if their zone is down. A deploy replaces a few
+ * instances at a time without reducing capacity, and stalls if the first new ones stay unhealthy. An outage of the
+ * database or another service neither replaces instances nor blocks a deploy.
  */
 export class Cluster extends Construct {
   readonly machines: SecurityGroup;
@@ -138,7 +137,7 @@ export class Cluster extends Construct {
     group.defaultInstanceWarmup = WARM_UP_SECONDS;
     group.metricsCollection = [{ granularity: '1Minute', metrics: ['GroupInServiceInstances', 'GroupMinSize'] }];
     acknowledge(group, {
-      'AwsSolutions-AS3': 'Alarms tell when machines are missing; that one is replaced is no news for people.',
+      'AwsSolutions-AS3': 'Alarms report missing instances. A routine replacement needs no notification.',
     });
     if (plan.scalesWithLoad) {
       new CfnScalingPolicy(this, 'Scaling', {
@@ -155,8 +154,8 @@ export class Cluster extends Construct {
 }
 
 /**
- * An old machine is terminated only when a new one has passed its balancer's health checks. No alarm is asked: AWS refuses to replace machines
- * while one rings, and so would refuse the release that ends the alarm, and the way back from one that caused it.
+ * Terminates an old instance only after its replacement has passed the load balancer's health checks. The refresh
+ * monitors no alarm: AWS will not start it while that alarm is firing, which would block both a fix and a rollback.
  */
 function newMachinesFirst(): CfnUpdatePolicy {
   return {

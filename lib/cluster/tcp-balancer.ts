@@ -1,4 +1,4 @@
-/** Load balancers inside a region for TCP other than HTTP, at fixed addresses, so that configurations can name them. */
+/** An internal Network Load Balancer with fixed IP addresses that configuration files can refer to. */
 
 import { CfnListener, CfnLoadBalancer, CfnTargetGroup } from 'aws-cdk-lib/aws-elasticloadbalancingv2';
 import { Construct } from 'constructs';
@@ -14,12 +14,12 @@ import { SecurityGroup } from '../network/security-group.ts';
 const PROBE_SECONDS = 10;
 const PROBES_TO_HEALTHY = 2;
 const PROBES_TO_UNHEALTHY = 3;
-/** Time for connections of a removed target to end; then they are closed, and callers connect to another one. */
+/** How long connections to a deregistered target may drain. After that they are closed, and clients reconnect. */
 const DRAIN_SECONDS = 30;
 
-/** A port that it forwards, as it is, to the same port of its targets. */
+/** A listener port, which is forwarded to the same port on the targets. */
 interface TcpPort {
-  /** Constant for life: logical ids are made from it. */
+  /** Must never change, because logical IDs are derived from it. */
   readonly id: string;
   readonly port: number;
 }
@@ -28,28 +28,28 @@ export interface TcpBalancerProps {
   readonly environment: Environment;
   readonly region: Region;
   readonly network: RegionNetwork;
-  /** A kind whose subnets reserve an address for a balancer. */
+  /** The subnet kind. Its subnets must reserve an address for a load balancer. */
   readonly subnets: SubnetKind;
-  /** Its name in the private zone. */
+  /** The host name in the private hosted zone. */
   readonly host: InternalHost;
   readonly ports: readonly TcpPort[];
-  /** `machines`: an Auto Scaling group registers its machines; otherwise the fixed addresses of the targets. */
+  /** `machines` if an Auto Scaling group registers its instances, or else the targets' fixed IP addresses. */
   readonly targets: 'machines' | readonly string[];
   /** Port and path of HTTP health checks. @default - a target is healthy when its port accepts connections */
   readonly health?: { readonly port: number; readonly path: string };
 }
 
 /**
- * A TCP load balancer inside a region. TLS, where there is any, is between its callers and its targets.
- * Resources: a balancer with one literal address in each of its subnets, its security group, a target group and a listener for each port,
- * a name in the private zone.
- * Failure behaviour: it runs in all zones, and each zone forwards to the targets of all; a lost zone takes one of its addresses
- * along, so that callers by name lose nothing, and callers by that one address all. It asks whether a port answers, or what is said there
- * of the target's health. A target that leaves or fails has its connections closed: callers must call again.
+ * An internal TCP load balancer. It passes TLS through without terminating it.
+ * Resources: a load balancer with a fixed IP address in each subnet, a security group, a target group and a listener
+ * per port, and a private DNS record.
+ * Failure behavior: it balances across all zones. A zone outage takes down one of its addresses, which affects only
+ * clients that use that address instead of the DNS name. Connections to a removed or unhealthy target are closed, so
+ * clients must reconnect.
  */
 export class TcpBalancer extends Construct {
   readonly group: SecurityGroup;
-  /** The balancer's name in metrics. */
+  /** The value of the `LoadBalancer` metric dimension. */
   readonly fullName: string;
   private readonly targetGroups: CfnTargetGroup[] = [];
 
@@ -69,12 +69,13 @@ export class TcpBalancer extends Construct {
       securityGroups: [this.group.groupId],
       loadBalancerAttributes: keyValues({
         'deletion_protection.enabled': String(environment.keepsData),
-        // A zone may have no target of its own.
+        // Some zones may have no target.
         'load_balancing.cross_zone.enabled': 'true',
       }),
     });
     acknowledge(balancer, {
-      'AwsSolutions-ELB2': 'A network load balancer records TLS listeners only, and this one passes TCP through.',
+      'AwsSolutions-ELB2':
+        'A Network Load Balancer writes access logs only for TLS listeners, and this one has only TCP listeners.',
     });
     this.fullName = balancer.attrLoadBalancerFullName;
     for (const one of ports) this.addPort(balancer, one, props);
@@ -89,7 +90,7 @@ export class TcpBalancer extends Construct {
     return this.targetGroups.map(({ attrTargetGroupArn }) => attrTargetGroupArn);
   }
 
-  /** The target groups' names in metrics. */
+  /** The values of the `TargetGroup` metric dimension. */
   get targetGroupFullNames(): readonly string[] {
     return this.targetGroups.map(({ attrTargetGroupFullName }) => attrTargetGroupFullName);
   }
@@ -121,7 +122,8 @@ export class TcpBalancer extends Construct {
       targetGroupAttributes: keyValues({
         'deregistration_delay.timeout_seconds': String(DRAIN_SECONDS),
         'deregistration_delay.connection_termination.enabled': 'true',
-        // Targets see the balancer's address, so that answers return through it, also to callers in another region or on the target itself.
+        // Targets see the load balancer's address, so responses return through it even if the client is in another
+        // region or on the target itself.
         'preserve_client_ip.enabled': 'false',
       }),
     });

@@ -1,4 +1,4 @@
-/** The firewall of the public balancers, which blocks floods and known attackers. */
+/** The WAF web ACL that protects the public load balancers from floods and known attackers. */
 
 import { CfnKey } from 'aws-cdk-lib/aws-kms';
 import { CfnLogGroup } from 'aws-cdk-lib/aws-logs';
@@ -9,7 +9,7 @@ import { HEARTBEAT_PATH } from '../cluster/balancer.ts';
 import { accountItself, allowedTo, policy } from '../machine/policy.ts';
 
 const WINDOW_SECONDS = 300;
-/** Logged requests show who did what: they are kept only as long as it takes to understand a recent attack. */
+/** Request logs identify users, so they are kept only long enough to investigate a recent attack. */
 const RETENTION_DAYS = 7;
 const TOO_MANY_REQUESTS = 429;
 const RETRY_AFTER_SECONDS = '300';
@@ -17,23 +17,23 @@ const RETRY_AFTER_SECONDS = '300';
 export interface FirewallProps {
   readonly environment: Environment;
   readonly region: Region;
-  /** Balancers, by the construct id of their association. */
+  /** Load balancer ARNs, keyed by the construct ID of their association. */
   readonly balancerArns: Readonly<Record<string, string>>;
-  /** Requests of one address within five minutes. */
+  /** The request limit per IP address in five minutes. */
   readonly requestsPerAddressMax: number;
-  /** Addresses of our own load generators, which are no flood. */
+  /** IP addresses that are exempt from the limit: the load generators. */
   readonly spared: readonly string[];
 }
 
 /**
- * A web ACL on the public balancers of a region.
- * Resources: a web ACL with a limit for each client address, from which the health checks' path and our own generators are spared, and
- * AWS's list of addresses that are known for attacks; its associations; a log of what was blocked, encrypted with a key of its own, without
- * queries and authorizations, kept for days.
- * Failure behaviour: while WAF itself is away, the balancer lets requests through, and the limits of the service remain.
+ * A web ACL for a region's public load balancers. It applies AWS's IP reputation list and a per-address rate limit,
+ * from which health checks and load generators are exempt.
+ * Resources: the web ACL and its associations; a short-lived log of blocked requests with query strings and
+ * Authorization headers redacted; a KMS key for that log.
+ * Failure behavior: if WAF is unreachable, the load balancer returns 500, because `waf.fail_open.enabled` is not set.
  */
 export class Firewall extends Construct {
-  /** The web ACL's name in metrics. */
+  /** The value of the `WebACL` metric dimension. */
   readonly aclName: string;
 
   constructor(scope: Construct, id: string, props: FirewallProps) {
@@ -120,7 +120,7 @@ export class Firewall extends Construct {
     const logging = new CfnLoggingConfiguration(this, 'Logging', {
       resourceArn,
       logDestinationConfigs: [logGroupArn],
-      // A link in a mail has its code in the query.
+      // The query strings of email links contain secret codes.
       redactedFields: [{ queryString: {} }, { singleHeader: { Name: 'authorization' } }],
       loggingFilter: {
         DefaultBehavior: 'DROP',
@@ -156,6 +156,6 @@ function noneOf(statements: readonly CfnWebACL.StatementProperty[]): CfnWebACL.S
 }
 
 function visible(metricName: string): CfnWebACL.VisibilityConfigProperty {
-  // Samples would show whole requests, with their queries.
+  // Sampled requests would expose query strings.
   return { cloudWatchMetricsEnabled: true, sampledRequestsEnabled: false, metricName };
 }

@@ -1,4 +1,4 @@
-/** Mail of a region: the identity that sends it, and the notices of bounces and complaints. */
+/** A region's SES identity and its bounce and complaint notifications. */
 
 import { CfnRecordSet } from 'aws-cdk-lib/aws-route53';
 import { CfnConfigurationSet, CfnConfigurationSetEventDestination, CfnEmailIdentity } from 'aws-cdk-lib/aws-ses';
@@ -11,7 +11,7 @@ import { bounceQueueName, deadBounceQueueName } from '../names.ts';
 import { reusesIdentity } from '../services/sends-mail.ts';
 
 const DKIM_TTL_SECONDS = '1800';
-/** A dbwriter handles a message in seconds; when it dies meanwhile, another one gets the message after this time. */
+/** A dbwriter processes a message in seconds. If it crashes, SQS redelivers the message after this timeout. */
 const VISIBILITY_SECONDS = 60;
 const RECEIVES_MAX = 5;
 
@@ -21,11 +21,11 @@ export interface MailProps {
 }
 
 /**
- * Sending mail through SES in a region, and hearing of bounces and complaints.
- * Resources: an identity for the operator's domain with its three DKIM records, unless an existing one is reused; a configuration set that
- * requires TLS; bounces and complaints by a topic into a queue that the region's dbwriters read, with a queue for what they could not handle.
- * Failure behaviour: while a region's SES is away, mails of that region fail and their routes answer 503; while its dbwriters are
- * away, bounces wait in the queue for two weeks.
+ * Sends email through SES and delivers bounces and complaints to the region's dbwriters.
+ * Resources: a domain identity with three DKIM records, unless an existing identity is reused; a configuration set that
+ * requires TLS; an SNS topic, an SQS queue and a dead-letter queue for notifications.
+ * Failure behavior: during an SES outage, the region cannot send email, and routes that depend on sending return 503.
+ * While dbwriters are down, notifications stay in the queue for up to two weeks.
  */
 export class Mail extends Construct {
   constructor(scope: Construct, id: string, { environment, region }: MailProps) {
@@ -98,7 +98,7 @@ export class Mail extends Construct {
         snsDestination: { topicArn: topic.ref },
       },
     });
-    // SES publishes a test message at once, and fails when the topic's policy does not allow it.
+    // SES immediately publishes a test message, which fails unless the topic policy already exists.
     destination.addResourceDependency(believed);
     return topic.ref;
   }

@@ -1,4 +1,4 @@
-/** The public names of a region's services, and the checks that take a region out of them. */
+/** Public DNS records with latency-based routing and health-check failover. */
 
 import { CfnHealthCheck, CfnRecordSet } from 'aws-cdk-lib/aws-route53';
 import { Construct } from 'constructs';
@@ -9,23 +9,23 @@ import { addBalancerRecord } from '../network/records.ts';
 import { HTTPS_PORT } from '../ports.ts';
 
 const CHECK_SECONDS = 10;
-/** Clients leave a region half a minute after it stopped answering. */
+/** A region is marked unhealthy 30 seconds after it stops responding. */
 const CHECKS_FAILED = 3;
 
 export interface PublicNamesProps {
   readonly environment: Environment;
   readonly region: Region;
   readonly balancer: Balancer;
-  /** The service's name for clients, the same in all regions. */
+  /** The service's public domain name, shared by all regions. */
   readonly name: string;
 }
 
 /**
- * Leads clients to the nearest healthy region.
- * Resources: a record of the region's own name; a check that asks it over HTTPS, with its name, for `/__heartbeat__`; a record of the common name
- * that is answered where this region is nearest and well.
- * Failure behaviour: a region whose store, keysigner or network is gone fails its check and gets no new clients after about a minute; when
- * no region passes, clients are sent to the nearest one all the same.
+ * Routes clients to the nearest healthy region.
+ * Resources: a record for the regional domain name, an HTTPS health check of `/__heartbeat__` on that name, and a
+ * latency record for the shared name.
+ * Failure behavior: if a region loses its database, keysigners or network, it stops receiving new clients after about a
+ * minute. If all regions are unhealthy, Route 53 routes to the nearest one anyway.
  */
 export class PublicNames extends Construct {
   readonly healthCheckId: string;
@@ -48,14 +48,14 @@ export class PublicNames extends Construct {
 }
 
 interface RegionCheck {
-  /** Of the service, in all regions. */
+  /** The service's public domain name, shared by all regions. */
   readonly name: string;
   readonly region: Region;
   /** 10 or 30. */
   readonly everySeconds: number;
 }
 
-/** Adds a health check that calls a region by its own name from many places. @returns the check's id. */
+/** Adds a Route 53 health check for the service's regional domain name. @returns the health check ID. */
 export function checkRegion(scope: Construct, id: string, { name: common, region, everySeconds }: RegionCheck): string {
   const name = regionalName(common, region);
   return new CfnHealthCheck(scope, id, {

@@ -1,4 +1,4 @@
-/** Account events: a topic of the region, and behind it a queue for the token servers. */
+/** The SNS topic and SQS queue that deliver account events to a region's token servers. */
 
 import { CfnTopic, CfnTopicPolicy } from 'aws-cdk-lib/aws-sns';
 import { Construct } from 'constructs';
@@ -7,9 +7,14 @@ import { onlyOverTls, policy } from '../machine/policy.ts';
 import { deadEventQueueName, eventQueueName, eventTopicName } from '../names.ts';
 import { addQueueBehindTopic } from './queue-behind-topic.ts';
 
-/** A token server handles a message in seconds; when it dies meanwhile, another must get it soon, since it ends old credentials. */
+/**
+ * Events revoke old credentials, so SQS must redeliver quickly if a token server crashes. Processing takes only
+ * seconds.
+ */
 const VISIBILITY_SECONDS = 15;
-/** Some four hours: an event that needs all regions fails until they are connected again. */
+/**
+ * About four hours of retries. An event that needs a global quorum keeps failing during a partition between regions.
+ */
 const RECEIVES_MAX = 1000;
 /** The key that AWS manages for SNS. */
 const KEY = 'alias/aws/sns';
@@ -20,10 +25,10 @@ export interface AccountEventsProps {
 }
 
 /**
- * Account events of a region, delivered at least once.
- * Resources: a topic that dbwriters publish to; a queue behind it that token servers read, with a queue for what they could not handle.
- * Failure behaviour: while the topic is away, dbwriters keep the feed and publish it later; while token servers are away, events wait in
- * the queue for two weeks.
+ * Delivers a region's account events at least once.
+ * Resources: a topic that dbwriters publish to, a queue that token servers consume, and a dead-letter queue.
+ * Failure behavior: during an SNS outage, events stay in the feed and dbwriters publish them later. While token servers
+ * are down, events stay in the queue for up to two weeks.
  */
 export class AccountEvents extends Construct {
   constructor(scope: Construct, id: string, { environment, region }: AccountEventsProps) {

@@ -1,4 +1,6 @@
-/** The journal of a region: deletions, verifications and new passwords, for a ring that is put back to a backup. */
+/**
+ * A region's journal of account deletions, verifications and password changes, which a Cassandra restore must not undo.
+ */
 
 import { CfnLogGroup } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
@@ -7,8 +9,9 @@ import { JOURNAL_DAYS, journalName } from '../names.ts';
 import { retainWith } from '../retention.ts';
 
 /**
- * Resources: a log group, retained where data are. Dbwriters may add to it, and no machine may read, change or delete it.
- * Failure behaviour: while CloudWatch is away, events wait in the ring's feed, for a month.
+ * Resources: a log group, retained if `keepsData` is set. Dbwriters can append to it; no instance can read, change or
+ * delete it.
+ * Failure behavior: during a CloudWatch outage, events stay in the feed in Cassandra for up to a month.
  */
 export class Journal extends Construct {
   constructor(scope: Construct, id: string, { environment }: { readonly environment: Environment }) {

@@ -1,4 +1,4 @@
-/** A queue that gets a topic's messages, and a queue for those that its readers could not handle. */
+/** An SQS queue that subscribes to an SNS topic, with a dead-letter queue. */
 
 import { CfnSubscription } from 'aws-cdk-lib/aws-sns';
 import { CfnQueue, CfnQueuePolicy } from 'aws-cdk-lib/aws-sqs';
@@ -17,13 +17,13 @@ interface QueueBehindTopicProps {
   readonly topicArn: string;
   readonly names: { readonly queue: string; readonly dead: string };
   readonly ids: Readonly<Record<'queue' | 'queuePolicy' | 'dead' | 'deadPolicy' | 'subscription', string>>;
-  /** How long a received message is hidden from other readers. */
+  /** The queue's visibility timeout. */
   readonly visibilitySeconds: number;
-  /** How often a message is received before it moves to the other queue. */
+  /** The number of receives after which a message moves to the dead-letter queue. */
   readonly receivesMax: number;
 }
 
-/** Declares both queues, which keep messages for two weeks, and subscribes the first. */
+/** Creates both queues with a retention of two weeks, and subscribes the main queue to the topic. */
 export function addQueueBehindTopic(scope: Construct, props: QueueBehindTopicProps): void {
   const { environment, region, topicArn, names, ids, visibilitySeconds, receivesMax } = props;
   const retention = { messageRetentionPeriod: RETENTION_DAYS * DAY_SECONDS, sqsManagedSseEnabled: true };

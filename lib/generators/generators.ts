@@ -1,4 +1,4 @@
-/** The machines that generate the load of a load test. */
+/** The load generator instances for load tests. */
 
 import { Construct } from 'constructs';
 import type { Environment, Region, TwoRegions } from '../../regions/schema.ts';
@@ -21,11 +21,10 @@ export interface GeneratorsProps {
 }
 
 /**
- * Load generators: they call the public names of the services, as clients do.
- * Resources: an Auto Scaling group that starts empty, its launch template, an IAM role, a security group. An operator raises the group for
- * a test, and a deploy leaves the machines of a test alone.
- * It keeps no state, so removing it loses none.
- * Failure behaviour: a generator that dies is replaced, without the part of the test that it ran.
+ * Stateless load generators that call the public endpoints as real clients do. An operator scales the group up for a
+ * test, and a deploy does not replace running instances.
+ * Resources: an initially empty Auto Scaling group, a launch template, an IAM role and a security group.
+ * Failure behavior: a failed generator is replaced, but its share of the test is lost.
  */
 export class Generators extends Construct {
   readonly machines: SecurityGroup;
@@ -46,7 +45,7 @@ export class Generators extends Construct {
       environment,
       role: 'generator',
       name: `generators of ${environment.name} in ${region.name}`,
-      // With this key load generators sign assertions for users who exist in load tests only.
+      // Generators use this key to sign assertions for simulated users.
       statements: [readsSecrets(environment, region, ['loadtest-key/private'])],
       sessions: true,
       image,
@@ -57,6 +56,8 @@ export class Generators extends Construct {
       machinesMin: 0,
       machinesMax: size.machinesMax,
     });
-    acknowledge(group, { 'AwsSolutions-AS3': 'Whoever runs a load test raises the group and watches it.' });
+    acknowledge(group, {
+      'AwsSolutions-AS3': 'The operator who runs a load test scales the group up and monitors it.',
+    });
   }
 }

@@ -1,4 +1,4 @@
-/** The network access of a machine that bakes an image. */
+/** Network access for Image Builder's build instances. */
 
 import { Construct } from 'constructs';
 import { allow, INTERNET, SecurityGroup } from '../network/security-group.ts';
@@ -7,15 +7,15 @@ import { HTTP_PORT, HTTPS_PORT } from '../ports.ts';
 export interface BakeAccessProps {
   readonly vpcId: string;
   /**
-   * The group of the network's interface endpoints: where they exist, names of AWS services resolve to them.
-   * @default - the network has none
+   * The security group of the VPC's interface endpoints. If endpoints exist, AWS service names resolve to them.
+   * @default - the VPC has no endpoints
    */
   readonly endpoints?: SecurityGroup;
 }
 
 /**
- * The security group of machines that bake.
- * Resources: a security group that lets out HTTPS, and HTTP to the distribution's mirrors, whose packages are signed. Nothing comes in.
+ * Resources: a security group that allows outbound HTTPS, and HTTP for Ubuntu's signed packages. It allows no inbound
+ * traffic.
  */
 export class BakeAccess extends Construct {
   readonly securityGroupId: string;

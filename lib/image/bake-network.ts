@@ -1,4 +1,4 @@
-/** A network for machines that bake images outside of any environment. */
+/** A standalone VPC for baking release images. */
 
 import {
   CfnInternetGateway,
@@ -12,12 +12,10 @@ import {
 import { Construct } from 'constructs';
 import { acknowledge } from '../acknowledge.ts';
 
-/** Nothing else is ever connected to it. */
+/** The VPC is never peered, so this range cannot conflict with another. */
 const CIDR = '10.255.0.0/24';
 
-/**
- * Resources: a VPC with one subnet that reaches the internet. Machines run there only while an image is baked.
- */
+/** Resources: a VPC with one public subnet. Instances run in it only during a bake. */
 export class BakeNetwork extends Construct {
   readonly vpcId: string;
   readonly subnetId: string;
@@ -31,7 +29,7 @@ export class BakeNetwork extends Construct {
       tags: [{ key: 'Name', value: 'picl-idp releases' }],
     });
     acknowledge(vpc, {
-      'AwsSolutions-VPC7': 'Only machines that bake stand here, for as long as a bake lasts, and they let nothing in.',
+      'AwsSolutions-VPC7': 'The VPC contains only short-lived build instances, which accept no inbound traffic.',
     });
     this.vpcId = vpc.attrVpcId;
     const gateway = new CfnInternetGateway(this, 'InternetGateway');

@@ -1,36 +1,36 @@
-/** Documents of Image Builder: the shell steps of `steps/`, each wrapped as one component. */
+/** Wraps each shell script in `steps/` in an Image Builder component document. */
 
-/** Longest text that Image Builder takes as a component. Characters. */
+/** Image Builder's size limit for an inline component. */
 const DOCUMENT_CHARACTERS_MAX = 16_000;
 const DOWNLOAD_SECONDS_MAX = 300;
 const STEP_SECONDS_MAX = 3_600;
 const DOWNLOAD_ATTEMPTS_MAX = 3;
 
-/** Where the step finds the release. */
+/** The path to which Image Builder downloads the release. */
 const RELEASE_DESTINATION = '/tmp/picl-idp-release.zip';
-/** Parameters that a recipe gives to the component that installs a release. */
+/** The parameters that a recipe passes to the component that installs the release. */
 export const RELEASE_PARAMETERS = { url: 'ReleaseUrl', owner: 'ReleaseOwner' } as const;
 
 export interface Step {
   readonly name: string;
-  /** A file of `steps/` as it is. */
+  /** The contents of a file in `steps/`. */
   readonly script: string;
-  /** Variables that it reads. */
+  /** Environment variables for the script. */
   readonly variables: Readonly<Record<string, string>>;
-  /** `build`: on the machine that becomes the image. `test`: on a machine that was started from the image. */
+  /** `build` runs on the build instance; `test` runs on an instance launched from the new image. */
   readonly phase: 'build' | 'test';
   readonly takesRelease: boolean;
 }
 
 /**
- * A step as Image Builder reads it: JSON, which is YAML too.
- * @throws RangeError when the step is too long, holds what Image Builder would take for an expression of its own, or has
- * a variable that a shell would not read as it is.
+ * Renders a step as JSON, which is also valid YAML.
+ * @throws RangeError if the step is too long, contains Image Builder's expression syntax, or has a variable with unsafe
+ * shell characters.
  */
 export function componentDocument({ name, script, variables, phase, takesRelease }: Step): string {
   const text = `${exportsOf(variables)}${script}`;
-  // Image Builder reads `{{ name }}` in commands before any shell does.
-  if (text.includes('{{')) throw new RangeError(`step ${name} must not hold "{{"`);
+  // Image Builder expands `{{ name }}` before the shell sees the command.
+  if (text.includes('{{')) throw new RangeError(`step ${name} must not contain "{{"`);
   const run = {
     name: 'Run',
     action: 'ExecuteBash',
@@ -65,7 +65,7 @@ const DOWNLOAD = {
     {
       source: `{{ ${RELEASE_PARAMETERS.url} }}`,
       destination: RELEASE_DESTINATION,
-      // Anybody can own a bucket of an expected name; the release must come from this account's own.
+      // An attacker could register a bucket with the expected name, so verify the owner.
       expectedBucketOwner: `{{ ${RELEASE_PARAMETERS.owner} }}`,
     },
   ],

@@ -1,4 +1,4 @@
-/** The two ways to an image: baked by the deploy that needs it, or by a pipeline that a release step starts. */
+/** Constructs that bake an AMI, either during a deploy or in a release pipeline. */
 
 import { Fn, Stack } from 'aws-cdk-lib';
 import { CfnRole } from 'aws-cdk-lib/aws-iam';
@@ -17,15 +17,15 @@ import { IMAGE_TAG, imageTags, pipelineName, RELEASE_OWNER } from './image-names
 import { ImageRecipe, type ImageRecipeProps } from './image-recipe.ts';
 import { imageParameterName, type MachineImage } from './machine-image.ts';
 
-/** An image that does not come up, or fails its check, within this time is none. Minutes. */
+/** The bake fails unless the new image boots and passes its check within this time. */
 const TEST_MINUTES_MAX = 60;
 /**
- * Image Builder would list an image's packages by an inventory of Systems Manager. In an account with an inventory of all its machines the two
- * get into each other's way, and the bake runs into its time limit. Nobody reads that list: the release says what is in it.
+ * Enhanced metadata lists an image's packages through SSM Inventory. That conflicts with an account-wide inventory
+ * association and makes the bake time out. This project does not use the list.
  */
 const COLLECTS_METADATA = false;
 const IMAGES_KEPT = 3;
-/** A machine may be started again from an image that one was started from lately. Weeks. */
+/** Recently launched images are kept, because replacement instances may still need them. */
 const LAUNCHED_WEEKS_KEPT = 4;
 const LIFECYCLE_POLICY = 'arn:aws:iam::aws:policy/service-role/EC2ImageBuilderLifecycleExecutionPolicy';
 
@@ -36,14 +36,14 @@ export interface BakedImageProps extends Omit<ImageRecipeProps, 'owner'> {
 }
 
 /**
- * An image that the deploy bakes: the deploy waits for it, some half an hour (from memory), and fails when it fails.
- * Whatever starts machines from it must depend on this construct; it finds the image by `imageId`.
- * Resources: those of `ImageRecipe`, a distribution, the image, a lifecycle policy and the role of it and of deletion.
- * Failure behaviour: a new content hash makes a new image and keeps the old one, image and parameter, so that
- * what is rolled back, in this stack or in one that uses it, finds what it had. The lifecycle policy trims what is left
- * behind, also by earlier stacks of this name: it keeps the last three, and whatever a machine was started from lately.
- * Deleting the stack deletes its image, unless the environment keeps its data; parameters stay, cost nothing, and are
- * written anew by the next bake of that content.
+ * An image that is baked during the deploy. The deploy waits for the bake (an estimated 30 minutes) and fails if it
+ * fails. Constructs that launch the image must depend on this one; they read its ID from an SSM parameter.
+ * Resources: an `ImageRecipe`, a distribution configuration, the image, a lifecycle policy, and a role that deletes
+ * images.
+ * Failure behavior: a new content hash creates a new image and retains the old image and parameter, so rollbacks of
+ * this stack or its dependents still work. The lifecycle policy keeps the last three images and any recently launched
+ * ones, and deletes the rest, including those of earlier stacks with this name. Deleting the stack deletes its image
+ * unless `keepsData` is set. Parameters remain at no cost, and the next bake of the same content overwrites them.
  */
 export class BakedImage extends Construct {
   constructor(scope: Construct, id: string, { environment, after, ...props }: BakedImageProps) {
@@ -60,7 +60,7 @@ export class BakedImage extends Construct {
       loggingConfiguration: { logGroupName: recipe.logGroupName },
       enhancedImageMetadataEnabled: COLLECTS_METADATA,
       tags: imageTags(owner, image),
-      // Deleting the resource alone would leave the image and its snapshot.
+      // Without this setting, deleting the resource leaves the AMI and its snapshot behind.
       ...(environment.keepsData ? {} : { deletionSettings: { executionRole: lifecycleRole.attrArn } }),
     });
     baked.node.addDependency(...after);
@@ -69,10 +69,10 @@ export class BakedImage extends Construct {
 }
 
 /**
- * A pipeline that bakes an image when `npm run release -- bake` starts it, never by itself.
- * Resources: those of `ImageRecipe`, a distribution, the pipeline; for the service image a lifecycle policy as well. Ring
- * images are never trimmed: a node may need the image that it names, however old, to start again.
- * Failure behaviour: nothing depends on a bake; one that fails leaves the recorded images as they are.
+ * An unscheduled pipeline that `npm run release -- bake` starts.
+ * Resources: an `ImageRecipe`, a distribution configuration, the pipeline, and a lifecycle policy for service images.
+ * Cassandra images are never deleted, because a node needs its pinned image to restart, however old that is.
+ * Failure behavior: a failed bake leaves the recorded images unchanged and affects no environment.
  */
 export class ImagePipeline extends Construct {
   constructor(scope: Construct, id: string, props: Omit<ImageRecipeProps, 'owner'>) {
@@ -98,13 +98,14 @@ export class ImagePipeline extends Construct {
   }
 }
 
-/** What tells a stack from one of the same name that was deleted before. */
+/** Returns the stack's UUID, which distinguishes it from a deleted stack with the same name. */
 function ownIdOf({ stackId }: Stack): string {
   return Fn.select(2, Fn.split('/', stackId));
 }
 
 /**
- * The image's name, tags, launch permissions and SSM parameter. It stays in its region: each region bakes its own.
+ * Configures the AMI's name, tags, launch permissions and SSM parameter. The AMI is not copied: each region bakes its
+ * own.
  */
 function addDistribution(scope: Construct, owner: string, image: MachineImage, parameterName?: string): string {
   return new CfnDistributionConfiguration(scope, 'Distribution', {
@@ -112,9 +113,9 @@ function addDistribution(scope: Construct, owner: string, image: MachineImage, p
     distributions: [
       {
         region: Stack.of(scope).region,
-        // The CDK passes this part on as it is written, so the names are those of templates.
+        // The CDK passes this object through unchanged, so it uses CloudFormation's property names.
         amiDistributionConfiguration: {
-          // Image Builder fills in the date; names of images must differ when one content is baked twice.
+          // AMI names must be unique even if the same content is baked twice, so Image Builder appends the date.
           Name: `${pipelineName(owner, image.kind)}-${image.contentHash.slice(0, 12)}-{{ imagebuilder:buildDate }}`,
           Description: `picl-idp ${image.kind} image, content ${image.contentHash}`,
           AmiTags: imageTags(owner, image),

@@ -3,7 +3,7 @@
 import type { ImageKind } from '../../regions/derived.ts';
 import type { MachineImage } from './machine-image.ts';
 
-/** The owner of images that a release step bakes, for all environments. */
+/** The owner name of images that the release pipelines bake for all environments. */
 export const RELEASE_OWNER = 'release';
 
 /** Tag on images: owner and kind, for example `release-service`. */
@@ -11,21 +11,21 @@ export const IMAGE_TAG = 'picl-idp:image';
 /** Tag on images and on pipelines: the content hash, 64 hexadecimal digits. */
 export const CONTENT_HASH_TAG = 'picl-idp:content-hash';
 
-/** Both are required by Image Builder on the machine that bakes; without them a build ends at its time limit, without a reason. */
+/** Image Builder requires both policies on the build instance. Without them, a build times out with no explanation. */
 export const INSTANCE_PROFILE_POLICIES = [
   'arn:aws:iam::aws:policy/AmazonSSMManagedInstanceCore',
   'arn:aws:iam::aws:policy/EC2InstanceProfileForImageBuilder',
 ] as const;
 
-/** Ids of the constructs that make images: a changed id would bake the image again. */
+/** The construct IDs of the images. Changing one triggers a new bake. */
 export const IMAGE_IDS: Readonly<Record<ImageKind, string>> = { service: 'Service', ring: 'Ring' };
 
-/** The name of a pipeline, with which the names of its parts begin. */
+/** A pipeline's name, which is also the name prefix of its related resources. */
 export function pipelineName(owner: string, kind: ImageKind): string {
   return `picl-idp-${owner}-${kind}`;
 }
 
-/** The literal ARN of the pipeline that bakes a kind of image for releases. */
+/** The ARN of the release pipeline for one kind of image. */
 export function releasePipelineArn({
   account,
   region,
@@ -38,7 +38,7 @@ export function releasePipelineArn({
   return `arn:aws:imagebuilder:${region}:${account}:image-pipeline/${pipelineName(RELEASE_OWNER, kind)}`;
 }
 
-/** Tags of an image, and of the resources that make it. */
+/** The tags for an image and for the resources that build it. */
 export function imageTags(owner: string, { kind, contentHash }: Pick<MachineImage, 'kind' | 'contentHash'>) {
   return { [IMAGE_TAG]: `${owner}-${kind}`, [CONTENT_HASH_TAG]: contentHash };
 }

@@ -1,4 +1,4 @@
-/** What every bake needs, started by a deploy or a release: components, recipe, the machine that bakes, and its log. */
+/** The Image Builder resources that every bake needs: components, recipe, build infrastructure and log group. */
 
 import { CfnDeletionPolicy, Stack } from 'aws-cdk-lib';
 import { CfnInstanceProfile, CfnRole } from 'aws-cdk-lib/aws-iam';
@@ -13,24 +13,25 @@ import { RELEASE_PARAMETERS } from './component-document.ts';
 import { INSTANCE_PROFILE_POLICIES, imageTags, pipelineName } from './image-names.ts';
 import type { MachineImage } from './machine-image.ts';
 
-/** Types of the machine that bakes; the first available one is used. Both are arm64, as the image is. */
+/** Image Builder uses the first available type. Both are arm64, like the image. */
 const BAKING_INSTANCE_TYPES = ['c7g.large', 'm7g.large'];
 const ROOT_DEVICE = '/dev/sda1';
 const LOG_DAYS = 30;
-/** Enough of a hash to tell one content from another in a name of at most 128 characters. */
+/** The length of the hash prefix in resource names, which are limited to 128 characters. */
 const HASH_CHARACTERS = 16;
 
 export interface ImageRecipeProps {
   readonly image: MachineImage;
-  /** Whose image it is: an environment's name, or `release`. */
+  /** An environment name, or `release`. */
   readonly owner: string;
-  /** Must reach the internet: packages of the distribution, Node and Cassandra are downloaded there. */
+  /** Needs internet access to download Ubuntu packages, Node and Cassandra. */
   readonly subnetId: string;
-  /** Must let out HTTPS, and HTTP to the distribution's mirrors, whose packages are signed. Nothing need come in. */
+  /** Must allow outbound HTTPS, and HTTP for Ubuntu's signed packages. No inbound rule is needed. */
   readonly securityGroupId: string;
   /**
-   * Makes the log group's name one of its own, where the stack is deleted and made anew: Image Builder makes a group again when it writes after
-   * the group's deletion, and the next stack could not make it. @default - none
+   * Makes the log group name unique for stacks that are deleted and recreated. A late write by Image Builder recreates
+   * a deleted group, which would conflict with the next stack.
+   * @default - none
    */
   readonly logSuffix?: string;
   /** Encrypts the image. @default - the account's default key for EBS */
@@ -38,14 +39,14 @@ export interface ImageRecipeProps {
 }
 
 /**
- * A recipe and all that runs it.
- * Resources: the release as an asset, a component for each step, the recipe, an infrastructure configuration with its
- * role, instance profile and log group. None keeps state.
- * Names: components and recipes cannot be changed under a name and version, so their names carry the hash of their
- * content. When an older commit is deployed again and its recipe is still there, Image Builder counts on by itself the `x`
- * of the recipe's version (since November 2025, as its issue tracker says). It refuses a component of the same name,
- * version and content. That can only be one that CloudFormation left behind, because a recipe still referred to it (from
- * memory): `picl-idp doctor` finds it, and an operator deletes it.
+ * An image recipe and the infrastructure that builds it.
+ * Resources: the release asset, a component per step, the recipe, and an infrastructure configuration with a role, an
+ * instance profile and a log group. All are stateless.
+ *
+ * Component and recipe versions are immutable, so their names include a content hash. If an older commit is redeployed
+ * while its recipe still exists, Image Builder increments the `x` in the version (since November 2025, according to its
+ * issue tracker). It rejects a duplicate component, however. CloudFormation may leave one behind if a recipe still
+ * refers to it (not verified on AWS). `picl-idp doctor` reports such components for an operator to delete.
  */
 export class ImageRecipe extends Construct {
   readonly recipeArn: string;
@@ -56,7 +57,7 @@ export class ImageRecipe extends Construct {
     super(scope, id);
     const { image, owner, subnetId, securityGroupId, logSuffix } = props;
     const name = pipelineName(owner, image.kind);
-    // Named by the hash of what the release is made of, so that equal sources upload nothing and change no template.
+    // Use the hash of the release's inputs, so that unchanged sources cause no upload and no template change.
     const release = new Asset(this, 'Release', {
       path: image.release.folder,
       assetHash: image.release.contentHash,
@@ -92,17 +93,17 @@ export class ImageRecipe extends Construct {
           },
         },
       ],
-      // The machine of a role is reached through the agent, so it stays in the image.
+      // Keep the SSM agent in the image, because operators connect through it.
       additionalInstanceConfiguration: { systemsManagerAgent: { uninstallAfterBuild: false } },
       tags: imageTags(owner, image),
     }).attrArn;
-    // Image Builder may write below this prefix without a further role; a group of ours has a retention.
+    // Image Builder can write under this prefix without an extra role. The group is created here to set its retention.
     const logGroup = new CfnLogGroup(this, 'Logs', {
       logGroupName: [`/aws/imagebuilder/${name}`, ...(logSuffix === undefined ? [] : [logSuffix])].join('/'),
       retentionInDays: LOG_DAYS,
     });
     logGroup.cfnOptions.deletionPolicy = CfnDeletionPolicy.DELETE;
-    // A group under another name starts empty. The old one stays, until its lines are as old as its retention.
+    // Retain a replaced log group, so that its events stay readable until they expire.
     logGroup.cfnOptions.updateReplacePolicy = CfnDeletionPolicy.RETAIN;
     this.logGroupName = logGroup.ref;
     const bucketArn = `arn:aws:s3:::${release.s3BucketName}`;
@@ -120,7 +121,7 @@ export class ImageRecipe extends Construct {
     }).attrArn;
   }
 
-  /** @returns the name of the profile by which the machine that bakes may read the release, and nothing else of ours. */
+  /** Creates the build instance's profile, which can read the release but no other project data. @returns its name. */
   private addInstanceProfile(
     name: string,
     { bucketArn, releaseArn }: { readonly bucketArn: string; readonly releaseArn: string },
@@ -134,7 +135,7 @@ export class ImageRecipe extends Construct {
           policyName: 'release',
           policyDocument: policy([
             allowed(['s3:GetObject'], [releaseArn]),
-            // Without this permission S3 answers 403 instead of 404 for a release that does not exist.
+            // Without this permission, S3 returns 403 instead of 404 for a missing release.
             allowed(['s3:ListBucket'], [bucketArn]),
           ]),
         },
@@ -149,4 +150,4 @@ export class ImageRecipe extends Construct {
 }
 
 const MANAGED_REASON =
-  'Image Builder requires this policy by name, extends it with its agent, and lets builds without it run into their time limit.';
+  'Image Builder requires this managed policy and updates it with its agent. Builds time out without it.';

@@ -1,4 +1,4 @@
-/** The two machine images: what is in them, and the hash that names them. */
+/** Defines the contents and content hashes of the service and Cassandra AMIs. */
 
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -11,46 +11,46 @@ import { BASE_IMAGE, CASSANDRA, readNodePins } from './pins.ts';
 /** A built release of `app/`. */
 export interface Release {
   readonly folder: string;
-  /** Hash of everything that decides its bytes: 64 hexadecimal digits. */
+  /** The hash of all build inputs: 64 hexadecimal digits. */
   readonly contentHash: string;
 }
 
 interface ImageComponent {
   readonly name: string;
-  /** What Image Builder reads. */
+  /** The Image Builder component document. */
   readonly document: string;
   readonly takesRelease: boolean;
   /** SHA-256 of the document: 64 hexadecimal digits. */
   readonly contentHash: string;
 }
 
-/** All that decides what is in an image. */
+/** All inputs that determine an image's contents. */
 export interface MachineImage {
   readonly kind: ImageKind;
-  /** Where the image begins, as a recipe names it. */
+  /** The recipe's parent image. */
   readonly baseImage: string;
   readonly diskGiB: number;
-  /** In the order in which they run. */
+  /** In execution order. */
   readonly components: readonly ImageComponent[];
   readonly release: Release;
   /** Other accounts that may launch it. A shared image has its own encryption key, so it is a different image. @default - none */
   readonly sharedWith?: readonly string[];
-  /** SHA-256 over all of the above: 64 hexadecimal digits. It names the image wherever images are named. */
+  /** SHA-256 of the fields above: 64 hexadecimal digits. It identifies the image in names, tags and records. */
   readonly contentHash: string;
 }
 
 export type Images = Readonly<Record<ImageKind, MachineImage>>;
 
 /**
- * What machines start from. The service image is that of every machine but ring nodes: each role of the release is
- * there, and user data chooses one. The ring image has Java, Cassandra's jars, and the release with Node, by which a
- * machine takes its volume and address, configures Cassandra, and says whether it is well.
+ * Defines both images for a release. The `service` image contains every role except Cassandra, and user data selects
+ * one. The `ring` image contains Java, the Cassandra jars, Node and the release, which attaches the node's volume and
+ * address, configures Cassandra and reports its health.
  */
 export function imagesOf(release: Release, sharedWith: readonly string[] = []): Images {
   return { service: machineImage('service', release, sharedWith), ring: machineImage('ring', release, sharedWith) };
 }
 
-/** Disk of the machine that an image is made on, and the least of a machine that starts from it. */
+/** The root volume size of the build instance, and therefore the minimum for instances launched from the image. */
 const DISK_GIB = 8;
 
 function machineImage(kind: ImageKind, release: Release, sharedWith: readonly string[]): MachineImage {
@@ -71,7 +71,7 @@ function machineImage(kind: ImageKind, release: Release, sharedWith: readonly st
   return { kind, baseImage, diskGiB, components, release, ...sharing, contentHash: sha256(JSON.stringify(content)) };
 }
 
-/** The steps of an image in their order. */
+/** Returns an image's steps in execution order. */
 function stepsOf(kind: ImageKind): readonly Step[] {
   const { version, integrities } = readNodePins(process.cwd());
   const node = {
@@ -108,8 +108,8 @@ function sha256(text: string): string {
 }
 
 /**
- * The parameter in which a deploy finds the image that it baked. Image Builder writes it, and may do so only below
- * `/imagebuilder/`: its service-linked role is allowed nothing else. From memory: the name may have 1,011 characters.
+ * The name of the SSM parameter that holds the ID of an AMI baked during a deploy. Image Builder's service-linked role
+ * can write only under `/imagebuilder/`. Names are limited to 1,011 characters (not verified on AWS).
  */
 export function imageParameterName(environment: Pick<Environment, 'name'>, image: MachineImage): string {
   return `/imagebuilder/picl-idp/${environment.name}/image/${image.kind}/${image.contentHash}`;

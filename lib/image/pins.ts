@@ -1,29 +1,32 @@
-/** Pinned versions of what images contain from outside this project. Packages of the distribution are those of the day of the bake. */
+/**
+ * Pinned versions of the third-party software in the images. Ubuntu packages are not pinned: a bake installs the
+ * current ones.
+ */
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * Ubuntu 24.04 LTS as Canonical published it on a day. No network is asked at synth, so whether the parameter of that day
- * is there shows at the first bake: `aws ssm get-parameters-by-path --recursive --path` lists those that are, from
- * `/aws/service/canonical/ubuntu/server/24.04/stable` on. A later day brings the security updates until then.
+ * The build date of Canonical's Ubuntu 24.04 LTS image. Choose a later date to get newer security updates. Synthesis is
+ * offline, so an invalid date fails only at the first bake. To list valid dates, run
+ * `aws ssm get-parameters-by-path --recursive --path` on `/aws/service/canonical/ubuntu/server/24.04/stable`.
  */
 const UBUNTU_DATE = '20260923';
 
-/** A parameter that AWS keeps in every region under the same name, each with its region's own image. */
+/** A public SSM parameter that resolves to the regional AMI in every region. */
 export const BASE_IMAGE = `ssm:/aws/service/canonical/ubuntu/server/24.04/stable/${UBUNTU_DATE}/arm64/hvm/ebs-gp3/ami-id`;
 
 interface NodePins {
   readonly version: string;
-  /** Digests of the packages, as the lockfile writes them, by the kind of machine. */
+  /** The lockfile's integrity hashes, by CPU architecture. */
   readonly integrities: { readonly arm64: string; readonly x64: string };
 }
 
 export const CASSANDRA = {
   version: '5.0.9',
-  /** Version of the agent through which a ring node's own program reads Cassandra's state. */
+  /** The version of Jolokia, the JMX agent through which the sidecar reads Cassandra's state. */
   jolokiaVersion: '2.2.9',
-  /** SHA-256 over the lines that `sha256sum` gives of all jars, sorted by file name: of Cassandra's, of what it needs, and the agent's. */
+  /** SHA-256 of the `sha256sum` output for all jars (Cassandra, its dependencies and Jolokia), sorted by file name. */
   jarsSha256: 'c89689c6805bd7154599f7a14f695eec3f1ae2f89543b808e487a61b4e21d059',
 } as const;
 
@@ -32,9 +35,9 @@ interface Lockfile {
 }
 
 /**
- * The Node of this project, from its lockfile.
- * @param root the project's folder.
- * @throws RangeError when the lockfile lacks a package of Node, or has them at different versions.
+ * Reads the pinned Node version from the lockfile.
+ * @param root the project directory.
+ * @throws RangeError if a Node package is missing, or if the packages have different versions.
  */
 export function readNodePins(root: string): NodePins {
   const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as Lockfile;

@@ -1,4 +1,4 @@
-/** The image that a machine starts from: how a launch template finds it, and what the release in it reads. */
+/** Resolves the AMI that an instance launches from, and the release that the AMI contains. */
 
 import {
   type BakedAmi,
@@ -19,13 +19,14 @@ import type {
 import { RELEASE_OF_SOURCES } from '../machine/readable-settings.ts';
 import { type Images, imageParameterName, type MachineImage } from './machine-image.ts';
 
-/** Of a release's hash, in its name. */
+/** A release ID is a prefix of this length of the release's hash. */
 export const RELEASE_ID_CHARACTERS = 12;
 
 export interface StartImage {
   /**
-   * For built images `resolve:ssm:NAME`, so that no stack exports an image id, which could not change while in use. Recorded ones are
-   * literal ids, which a reviewer sees change; `NOT_BAKED_IMAGE_ID` before the first bake.
+   * The launch template's image ID. Built images use `resolve:ssm:NAME`, because a stack export could not change while
+   * it is imported. Recorded images use literal IDs, which show up in reviews, or `NOT_BAKED_IMAGE_ID` before the first
+   * bake.
    */
   readonly id: string;
   /** The first characters of the release's hash. */
@@ -33,7 +34,7 @@ export interface StartImage {
   readonly release: RecordedRelease;
 }
 
-/** Where images come from: these sources, or the record. */
+/** The available images: those built from this checkout, and those recorded by earlier bakes. */
 export interface ImageSources {
   readonly built: Images;
   readonly recorded: RecordedImages;
@@ -70,7 +71,7 @@ function recordedImage(baked: BakedAmi | undefined, { built, releases }: ImageSo
   const { id, record } = baked;
   const releaseId = releaseIn(record);
   const release = releases[releaseId];
-  if (release === undefined) throw new RangeError(`release ${releaseId} of image ${id} must be recorded, and is not`);
+  if (release === undefined) throw new RangeError(`release ${releaseId} of image ${id} is not recorded`);
   return { id, releaseId, release };
 }
 

@@ -1,4 +1,4 @@
-/** The schedules by which a region's stacks delete themselves. */
+/** EventBridge schedules that delete a region's stacks. */
 
 import { CfnRole } from 'aws-cdk-lib/aws-iam';
 import { CfnSchedule, CfnScheduleGroup } from 'aws-cdk-lib/aws-scheduler';
@@ -14,15 +14,14 @@ export interface NightlyDeletionProps {
   readonly environmentName: string;
   readonly account: string;
   readonly regionName: string;
-  /** Passes over the stacks of this region. */
+  /** The deletion schedule of each stack in this region. */
   readonly passes: readonly DeletionPass[];
 }
 
 /**
- * Has CloudFormation delete the stacks of a region every night.
- * Resources: a schedule for each stack, their group, and a role that may delete these stacks and nothing else. CloudFormation deletes with
- * the role that each stack was deployed with.
- * Failure behaviour: deleting a stack that another one still uses fails, and is tried again, after the last pass of a night in the next night.
+ * Deletes a region's stacks every night. CloudFormation deletes each stack's resources with the role that deployed it.
+ * Resources: a schedule per stack, a schedule group, and a role that can delete only these stacks.
+ * Failure behavior: deleting a stack that is still in use fails. The next pass, or the next night, retries it.
  */
 export class NightlyDeletion extends Construct {
   constructor(scope: Construct, id: string, { environmentName, account, regionName, passes }: NightlyDeletionProps) {
@@ -43,7 +42,7 @@ export class NightlyDeletion extends Construct {
       Object.fromEntries(
         arns.map((arn) => [
           `AwsSolutions-IAM5[Resource::${arn}]`,
-          "A stack's ARN ends in an id that is new with each deploy.",
+          'A stack ARN ends in an ID that is generated when the stack is created.',
         ]),
       ),
     );

@@ -1,4 +1,4 @@
-/** The archive of log lines, in S3. */
+/** The S3 log archive. */
 
 import { CfnBucket, CfnBucketPolicy } from 'aws-cdk-lib/aws-s3';
 import { Construct } from 'constructs';
@@ -10,9 +10,9 @@ import { retainWith } from '../retention.ts';
 
 /** Thirteen months, to compare a season with last year's. */
 const RETENTION_DAYS = 400;
-/** Lines older than the search domain's are rarely read. */
+/** Older logs are rarely read. */
 const DAYS_UNTIL_COLD = 30;
-/** How long overwritten objects can be restored, in case of a mistake or a router that an attacker controls. */
+/** How long overwritten objects can be restored after a mistake or a compromised router. */
 const OVERWRITTEN_RETENTION_DAYS = 30;
 
 export interface LogArchiveProps {
@@ -21,11 +21,11 @@ export interface LogArchiveProps {
 }
 
 /**
- * The archive of a region's log lines, for environments that keep data. A bucket with objects in it refuses to be deleted, and nothing could
- * empty it at the end of an environment that deletes itself: there, lines are in the search domain only.
- * Resources: a bucket, encrypted, versioned, closed to the public and to calls without TLS; retained. Each router may put objects
- * below its own name, and no machine may read or delete any.
- * Failure behaviour: while S3 does not answer, lines wait in the queues of the routers.
+ * A region's log archive, only for environments with `keepsData`. A non-empty bucket would block the deletion of other
+ * environments, so they keep logs only in OpenSearch.
+ * Resources: a retained, encrypted, versioned, private bucket that requires TLS. Each router can write under its own
+ * prefix; no instance can read or delete objects.
+ * Failure behavior: during an S3 outage, logs stay in the routers' queues.
  */
 export class LogArchive extends Construct {
   readonly bucketName: string;
@@ -64,7 +64,7 @@ export class LogArchive extends Construct {
     retainWith(environment, bucket);
     acknowledge(bucket, {
       'AwsSolutions-S1':
-        'The bucket is where logs end, routers only put into it, and a second bucket would hold lines on every put.',
+        'This bucket is itself the log destination, and routers can only write to it. Access logs would record every upload.',
     });
     new CfnBucketPolicy(this, 'Policy', {
       bucket: bucket.ref,

@@ -1,4 +1,4 @@
-/** Log routers: machines that receive the log lines of all others, queue them on disk, and forward them. */
+/** Log routers: instances that receive logs from all other instances, queue them on disk and forward them. */
 
 import { Construct } from 'constructs';
 import { readLogRouterConfig } from '../../app/log-router/config.ts';
@@ -21,14 +21,14 @@ import { HTTPS_PORT, LOG_PORT } from '../ports.ts';
 import { readsSecrets } from '../services/reads-secrets.ts';
 
 const MOUNT_POINT = '/var/lib/picl-idp';
-/** Below the mount point, whose own folder is the file system's. */
+/** A subdirectory, because the service does not own the root of the file system. */
 const QUEUE_FOLDER = `${MOUNT_POINT}/queues`;
 /**
- * Room for twelve hours without the search domain: 43,200 s of the 2,000 lines a second that one router takes, of 750 bytes each, are 64.8 GB.
- * A line has some 500 bytes, and as it waits 250 more, for what its machine says of it and for the quotes in it.
+ * Sized for a twelve-hour OpenSearch outage: 43,200 s at 2,000 lines/s per router and 750 bytes per line is 64.8 GB. A
+ * line is about 500 bytes, and source metadata and escaping add 250 in the queue.
  */
 const VOLUME_GIB = 68;
-/** The rest is for the file system, and for lines that the search domain refused for good. */
+/** The rest is for file system overhead and for lines that OpenSearch rejected permanently. */
 const QUEUE_SHARE = 0.9;
 const GIB_BYTES = 2 ** 30;
 
@@ -39,28 +39,28 @@ export interface LogRoutersProps {
   readonly endpoints: SecurityGroup;
   readonly image: StartImage;
   readonly size: TwoRegions['logRouters'];
-  /** How long lines can be searched. */
+  /** The log retention in OpenSearch. */
   readonly daysKept: number;
   /** The bucket of the archive, if there is one. */
   readonly archiveName: string | undefined;
 }
 
 /**
- * The log routers of a region, zone by zone, behind a balancer. Senders add their own rule for it; a witness, which has no routers of
- * its own, may send to those of the primary region.
- * Resources: a TCP balancer with its name; for each router a stateful machine: group of one, role, and a volume whose queues outlive the
- * machine; a security group for them all.
- * Failure behaviour: a router that dies is started again in its zone and goes on with its queues, while the others receive new lines; a lost
- * zone's lines wait on its volume. With no router at all, lines wait in the files of the machines that wrote them. A deploy replaces one
- * router after the other.
+ * A region's log routers, spread over its zones behind a load balancer. Senders add their own security group rules. The
+ * witness has no routers and uses the primary region's.
+ * Resources: a `TcpBalancer`, a shared security group, and a `StatefulMachine` per router whose volume holds the
+ * queues.
+ * Failure behavior: a failed router is replaced in the same zone and resumes its queues, while the others receive new
+ * logs. During a zone outage, queued logs stay on that zone's volume. If all routers are down, logs stay on the source
+ * instances. A deploy replaces one router at a time.
  */
 export class LogRouters extends Construct {
   readonly machines: SecurityGroup;
   readonly balancerGroup: SecurityGroup;
   readonly balancer: TcpBalancer;
-  /** Of each router's machine, in the order of their numbers. */
+  /** The Auto Scaling group names, ordered by router number. */
   readonly groupNames: readonly string[];
-  /** Whether the release in their image has a program for them: without one no router ever takes a line. */
+  /** Whether the image's release includes the log router service. If not, the instances are idle. */
   readonly areAtWork: boolean;
 
   constructor(scope: Construct, id: string, props: LogRoutersProps) {
@@ -83,7 +83,7 @@ export class LogRouters extends Construct {
     for (let number = 1; number <= size.machines; number += 1) {
       const zone = region.zones[(number - 1) % region.zones.length];
       if (zone === undefined) throw new RangeError(`${region.name} has no zone`);
-      // A router waits for the one before, so that a deploy never takes two at once.
+      // Each router depends on the previous one, so that a deploy never replaces two at once.
       routers.push(this.addRouter(props, { number, zone, before: routers.at(-1) }));
     }
     this.groupNames = routers.map(({ groupName }) => groupName);
@@ -157,7 +157,7 @@ export class LogRouters extends Construct {
     });
     if (archiveName !== undefined) {
       const finding = `AwsSolutions-IAM5[Resource::${archiveFolder(archiveName, name)}]`;
-      acknowledge(machine, { [finding]: 'A router names its objects as it runs.' });
+      acknowledge(machine, { [finding]: 'A router generates its object keys at run time.' });
     }
     return machine;
   }
@@ -181,8 +181,8 @@ function routerSettings({ environment, region, daysKept, archiveName }: LogRoute
 }
 
 /**
- * A router may send lines, and see whether their template is there. It can neither search nor say how lines are indexed; what a bulk request does
- * with lines whose ids it knows, IAM does not see.
+ * A router can send bulk requests and read the index template, but cannot search or change mappings. IAM does not
+ * inspect bulk requests, so it cannot stop a router from changing documents whose IDs it knows.
  */
 function routerStatements(props: LogRoutersProps, name: string): readonly PolicyStatement[] {
   const { environment, region, archiveName } = props;
@@ -191,7 +191,7 @@ function routerStatements(props: LogRoutersProps, name: string): readonly Policy
     readsSecrets(environment, region, ['log-router']),
     allowed(['es:ESHttpPost'], [`${domain}/_bulk`]),
     allowed(['es:ESHttpGet'], [`${domain}/_index_template/${LINES_INDEX}`]),
-    // Metrics know no resources, only namespaces.
+    // PutMetricData can be limited only by namespace, not by resource.
     allowed(['cloudwatch:PutMetricData'], ['*'], {
       StringEquals: { 'cloudwatch:namespace': metricsNamespace(environment) },
     }),

@@ -1,4 +1,4 @@
-/** Connects a region's log routers to the search domain of another region. */
+/** Connects a region's log routers to the OpenSearch domain in the primary region. */
 
 import { ReferenceStrength, Stack } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
@@ -14,15 +14,14 @@ export interface RemoteSearchProps {
   readonly environment: Environment;
   readonly network: RegionNetwork;
   readonly routers: SecurityGroup;
-  /** The name that AWS gave the domain, as a value of the primary region's stack. */
+  /** The domain's AWS endpoint, as a token from the primary region's stack. */
   readonly endpoint: string;
 }
 
 /**
- * What a region without the search domain needs to reach it.
- * Resources: the domain's name in the private zone, a rule for the log routers. The name that AWS gave the domain is read from the other
- * region's stack when this one is deployed.
- * Failure behaviour: while the primary region or the way to it is lost, lines wait in the queues of the routers.
+ * Gives a secondary region access to OpenSearch. The endpoint is read from the primary region's stack at deploy time.
+ * Resources: a private DNS record and an egress rule for the log routers.
+ * Failure behavior: while the primary region is down or unreachable, logs stay in the routers' queues.
  */
 export class RemoteSearch extends Construct {
   constructor(scope: Construct, id: string, props: RemoteSearchProps) {

@@ -1,4 +1,4 @@
-/** The OpenSearch domain in which the log lines of an environment are searched. */
+/** The OpenSearch domain for an environment's logs. */
 
 import { CfnCertificate } from 'aws-cdk-lib/aws-certificatemanager';
 import { CfnLogGroup, CfnResourcePolicy } from 'aws-cdk-lib/aws-logs';
@@ -16,7 +16,7 @@ import { HTTPS_PORT } from '../ports.ts';
 import { retainWith } from '../retention.ts';
 import { addSearchName } from './search-name.ts';
 
-/** The version that the tests of the last hop run against. */
+/** The version that the log delivery tests run against. */
 const ENGINE_VERSION = 'OpenSearch_2.19';
 /** TLS 1.2 and 1.3 with forward secrecy. */
 const TLS_POLICY = 'Policy-Min-TLS-1-2-PFS-2023-10';
@@ -25,25 +25,26 @@ const ERROR_RETENTION_DAYS = 30;
 
 export interface SearchDomainProps {
   readonly environment: Environment;
-  /** The primary region: it has the subnets for it. */
+  /** The primary region, which has the OpenSearch subnets. */
   readonly region: Region;
   readonly network: RegionNetwork;
   readonly size: TwoRegions['search'];
-  /** The log routers of this region. Those of the others come from the addresses of their subnets. */
+  /** The security group of this region's log routers. Routers in other regions are allowed by CIDR. */
   readonly routers: SecurityGroup;
 }
 
 /**
- * The search domain of an environment with its Dashboards, once for all regions. It has addresses in subnets of its own only. Its policy
- * leaves permissions to IAM policies of this account: a router has those of its role, a person their own. People reach Dashboards with a session
- * that forwards port 443 through a log router, and a proxy beside their browser that signs requests with their own credentials.
- * Resources: a domain, retained where data is kept; a certificate for its name, the name in the private zone; a security group with the
- * rules of all log routers; a log group for errors of its own and the policy that lets it write there.
- * Failure behaviour: in three zones it survives the loss of one. In two zones every line has a replica, but a lost zone can leave no quorum to elect
- * a cluster manager. Then, as with one instance, lines wait in the routers' queues until it is back. AWS takes a snapshot every hour and keeps it for two weeks.
+ * One OpenSearch domain for all regions of an environment, in dedicated private subnets. Its access policy delegates to
+ * the account's IAM policies. Operators reach Dashboards by forwarding port 443 through a log router and signing
+ * requests with a local proxy.
+ * Resources: the domain, retained if `keepsData` is set; a certificate and a private DNS record; a security group that
+ * admits all log routers; an error log group and its resource policy.
+ * Failure behavior: a three-zone domain survives a zone outage. A two-zone domain has replicas but may lose the quorum
+ * to elect a cluster manager. While the domain is down, logs stay in the routers' queues. AWS takes hourly snapshots
+ * and keeps them for two weeks.
  */
 export class SearchDomain extends Construct {
-  /** The domain name that AWS chose. */
+  /** The endpoint that AWS assigned to the domain. */
   readonly endpoint: string;
   readonly certificateArn: string;
 
@@ -101,7 +102,8 @@ export class SearchDomain extends Construct {
         customEndpoint: internalName(environment, 'search'),
         customEndpointCertificateArn: this.certificateArn,
       },
-      // Roles cannot be named here: some are made later, in other regions, and AWS refuses roles that do not exist.
+      // The policy cannot list roles: some are created later in other regions, and AWS rejects principals that do not
+      // exist.
       accessPolicies: policy([
         allowedTo(accountItself(environment), ['es:ESHttp*'], [`${searchDomainArn(environment)}/*`]),
       ]),
@@ -138,7 +140,7 @@ export class SearchDomain extends Construct {
   }
 }
 
-/** As many zones as machines can be spread over evenly. */
+/** Returns the largest number of zones over which the instances can be spread evenly. */
 function zonesFor(machines: number, zonesOfRegion: number): number {
   for (let zones = Math.min(ZONES_MAX, zonesOfRegion); zones > 1; zones -= 1) {
     if (machines % zones === 0) return zones;
@@ -146,17 +148,15 @@ function zonesFor(machines: number, zonesOfRegion: number): number {
   return 1;
 }
 
-const SLOW_LOGS =
-  'A slow log repeats lines that were written or searched, beside the places where they are kept and expire.';
+const SLOW_LOGS = 'Slow logs would copy indexed or searched log lines to a place with a different retention.';
 
 function acknowledgeFindings(domain: CfnDomain): void {
   acknowledge(domain, {
-    'AwsSolutions-OS3':
-      'A domain inside a network takes no policy on addresses: security groups let log routers in, and nobody else.',
+    'AwsSolutions-OS3': 'A VPC domain does not support IP-based policies. Its security group admits only log routers.',
     'AwsSolutions-OS4':
-      'The domain is small, and services do without it; where data is kept its lines are in the archive too.',
+      'The domain is small and no service depends on it. Environments that keep data also archive logs in S3.',
     'AwsSolutions-OS7':
-      'A load test searches its lines on one machine; where data is kept, a rule of the environments asks for two zones.',
+      'Load tests use a single node. Validation requires at least two zones in environments that keep data.',
     'AwsSolutions-OS9[LogExport::SEARCH_SLOW_LOGS]': SLOW_LOGS,
     'AwsSolutions-OS9[LogExport::INDEX_SLOW_LOGS]': SLOW_LOGS,
   });

@@ -1,4 +1,4 @@
-/** The name of the search domain, the same in every region. */
+/** The private DNS name of the OpenSearch domain, which is the same in every region. */
 
 import type { Construct } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
@@ -9,11 +9,11 @@ import type { RegionNetwork } from '../network/region-network.ts';
 interface SearchNameOptions {
   readonly environment: Environment;
   readonly network: RegionNetwork;
-  /** The name that AWS gave the domain. */
+  /** The endpoint that AWS assigned to the domain. */
   readonly endpoint: string;
 }
 
-/** Gives the search domain its name in a region's private zone. */
+/** Adds a CNAME for the domain to a region's private hosted zone. */
 export function addSearchName(scope: Construct, { environment, network, endpoint }: SearchNameOptions): void {
   addRecord(scope, 'Name', {
     zoneId: network.privateZoneId,

@@ -1,11 +1,11 @@
-/** The permissions of machines on AWS: one IAM role for each role of machines. */
+/** The IAM role and instance profile for a group of instances. */
 
 import { CfnInstanceProfile, CfnRole } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import { acknowledge } from '../acknowledge.ts';
 import { allowed, assumedBy, type PolicyStatement, policy } from './policy.ts';
 
-/** Permissions of the Systems Manager agent, through which operators reach a machine without a port, a key or an address. */
+/** The SSM agent's permissions. Session Manager needs no inbound port, SSH key or public address. */
 const OPERATED_BY_SESSION_MANAGER: readonly PolicyStatement[] = [
   allowed(
     [
@@ -21,17 +21,14 @@ const OPERATED_BY_SESSION_MANAGER: readonly PolicyStatement[] = [
 ];
 
 export interface InstanceRoleProps {
-  /** For example `prod keysigner`. */
+  /** The role's description, for example `prod keysigner`. */
   readonly name: string;
   readonly statements: readonly PolicyStatement[];
-  /** Whether operators may open a session on the machine. */
+  /** Whether operators may open SSM sessions on the instances. */
   readonly sessions: boolean;
 }
 
-/**
- * The IAM role of one role of machines.
- * Resources: a role with one inline policy, its instance profile.
- */
+/** Resources: an IAM role with one inline policy, and its instance profile. */
 export class InstanceRole extends Construct {
   readonly profileArn: string;
 
@@ -44,7 +41,9 @@ export class InstanceRole extends Construct {
       ...(all.length === 0 ? {} : { policies: [{ policyName: 'machine', policyDocument: policy(all) }] }),
     });
     if (sessions)
-      acknowledge(role, { 'AwsSolutions-IAM5[Resource::*]': 'Actions of the session agent know no resources.' });
+      acknowledge(role, {
+        'AwsSolutions-IAM5[Resource::*]': 'Session Manager actions have no resource-level permissions.',
+      });
     this.profileArn = new CfnInstanceProfile(this, 'Profile', { roles: [role.ref] }).attrArn;
   }
 }

@@ -1,4 +1,4 @@
-/** How every machine of ours is launched. */
+/** Creates the launch templates for all instances. */
 
 import { Stack } from 'aws-cdk-lib';
 import { CfnLaunchTemplate } from 'aws-cdk-lib/aws-ec2';
@@ -17,16 +17,16 @@ const ROOT_GIB = 12;
 
 interface LaunchTemplateProps {
   readonly environment: Environment;
-  /** The Name tag of each machine. */
+  /** Follows the environment name in each instance's Name tag. */
   readonly name: string;
   readonly image: StartImage;
   readonly instanceType: string;
   readonly profileArn: string;
   readonly securityGroupIds: readonly string[];
   readonly userData: UserDataOptions;
-  /** Tags of each machine and its disks, beside those that every machine has. @default - none */
+  /** Extra tags for each instance and its volumes. @default - none */
   readonly tags?: Readonly<Record<string, string>>;
-  /** @default - AWS's own key for volumes */
+  /** @default - the AWS managed key for EBS */
   readonly kmsKeyId?: string;
   /** Metrics every minute rather than every five. @default true */
   readonly detailedMonitoring?: boolean;
@@ -35,8 +35,8 @@ interface LaunchTemplateProps {
 }
 
 /**
- * A launch template whose machines have encrypted disks, no key pair, and answer metadata to signed requests of their own only.
- * A machine's own disk is deleted with it. Both have name, environment and role as tags, by which operators find them.
+ * Creates a launch template with IMDSv2 only, no key pair, and an encrypted root volume that is deleted on termination.
+ * Instances and volumes are tagged with their name, environment and role.
  */
 export function createLaunchTemplate(scope: Construct, id: string, props: LaunchTemplateProps): CfnLaunchTemplate {
   const { environment, image, instanceType, profileArn, securityGroupIds, kmsKeyId, publicAddress = false } = props;
@@ -79,7 +79,7 @@ export function createLaunchTemplate(scope: Construct, id: string, props: Launch
       ...(publicAddress
         ? { networkInterfaces: [{ deviceIndex: 0, associatePublicIpAddress: true, groups: [...securityGroupIds] }] }
         : { securityGroupIds: [...securityGroupIds] }),
-      // Without this, a machine that runs out of CPU credits slows down silently.
+      // Otherwise a burstable instance is silently throttled when it runs out of CPU credits.
       ...(instanceType.startsWith('t') ? { creditSpecification: { cpuCredits: 'unlimited' } } : {}),
       tagSpecifications: [
         { resourceType: 'instance', tags },
@@ -95,7 +95,9 @@ export function createLaunchTemplate(scope: Construct, id: string, props: Launch
   return template;
 }
 
-/** @throws NotBaked that names every setting which the images of machines cannot read. */
+/**
+ * Checks that every image supports the settings in its user data. @throws NotBaked that lists all incompatibilities.
+ */
 export function checkMachinesCanRead(scope: Construct): void {
   const templates = scope.node.findAll().filter((one) => CfnLaunchTemplate.isCfnLaunchTemplate(one));
   const refusals = new Set(templates.flatMap(({ node }) => node.validate()));

@@ -1,4 +1,4 @@
-/** What every machine has beside its role: an agent that sends its log lines to the log routers, and a cleaner of the files they are in. */
+/** Configures the log agent, which sends an instance's logs to the log routers, and the log file cleaner. */
 
 import { readLogAgentConfig } from '../../app/log-agent/config.ts';
 import type { Environment } from '../../regions/schema.ts';
@@ -15,11 +15,11 @@ interface SendingMachine {
   readonly environment: Environment;
   readonly regionName: string;
   readonly role: MachineRole;
-  /** The units of the release in its image. */
+  /** The systemd units in the image's release. */
   readonly units: readonly string[];
 }
 
-/** The agent's settings file: none where the release has no agent, or no log router is there to send to. */
+/** Returns the agent's settings file, or nothing if the release has no agent or the environment has no log routers. */
 export function logAgentFiles({ environment, regionName, role, units }: SendingMachine): readonly SettingsFile[] {
   if (!hasRouters(environment) || !hasLogAgent(units)) return [];
   const settings = checkedSettings(readLogAgentConfig, {
@@ -36,7 +36,7 @@ export function hasLogAgent(units: readonly string[]): boolean {
   return units.includes(`picl-idp-${AGENT}.service`);
 }
 
-/** The units that a machine starts beside its role. The cleaner is started by its timer. */
+/** The logging units that an instance starts in addition to its service. A timer starts the cleaner. */
 export function unitsBesideRole(files: readonly SettingsFile[], units: readonly string[]): readonly string[] {
   return [
     ...(files.some(({ name }) => name === AGENT) ? [`picl-idp-${AGENT}.service`] : []),
@@ -44,7 +44,7 @@ export function unitsBesideRole(files: readonly SettingsFile[], units: readonly 
   ];
 }
 
-/** The right to the agent's certificate. A machine has it before its image has an agent. */
+/** Grants read access to the agent's certificate, even if the current image has no agent yet. */
 export function sendsLines(environment: Environment, regionName: string): readonly PolicyStatement[] {
   return hasRouters(environment) ? [readsSecrets(environment, { name: regionName }, [AGENT])] : [];
 }

@@ -1,4 +1,4 @@
-/** Groups of stateless machines, which can replace each other. */
+/** Auto Scaling groups of stateless instances. */
 
 import { type CfnUpdatePolicy, Stack } from 'aws-cdk-lib';
 import { CfnAutoScalingGroup } from 'aws-cdk-lib/aws-autoscaling';
@@ -12,13 +12,13 @@ import { sendsLines } from './log-agent.ts';
 import type { MachineRole } from './machine-role.ts';
 import type { SettingsFile } from './user-data.ts';
 
-/** Twice the time from launch to the first answer. */
+/** Twice the time from launch to the first response. */
 const GRACE_SECONDS = 180;
 const WARM_UP_SECONDS = 60;
 
 interface MachineGroupProps extends InstanceRoleProps {
   readonly environment: Environment;
-  /** Also in the Name tag of each machine. */
+  /** Also used in each instance's Name tag. */
   readonly role: MachineRole;
   readonly image: StartImage;
   readonly instanceType: string;
@@ -27,16 +27,19 @@ interface MachineGroupProps extends InstanceRoleProps {
   readonly files: readonly SettingsFile[];
   readonly machinesMin: number;
   readonly machinesMax: number;
-  /** Target groups that the machines join, whose health checks then decide which one is replaced. @default - none: EC2's checks decide */
+  /**
+   * Target groups to join. Their health checks decide when an instance is replaced. @default - none: EC2 status checks
+   * only
+   */
   readonly targetGroupArns?: readonly string[];
-  /** How a deploy replaces machines. @default - not at all */
+  /** How a deploy replaces instances. @default - instances are not replaced */
   readonly updatePolicy?: CfnUpdatePolicy;
 }
 
 /**
- * Machines of one role without a volume of their own.
- * Resources, in `scope`: an IAM role, `Role`; a launch template, `Template`; an Auto Scaling group, under the id given.
- * Failure behaviour: a machine that is not well is replaced, in any of its zones.
+ * Creates a group of instances that have one role and no data volume.
+ * Resources, in `scope`: an IAM role (`Role`), a launch template (`Template`) and an Auto Scaling group (`id`).
+ * Failure behavior: an unhealthy instance is replaced in any of the group's zones.
  */
 export function createMachineGroup(scope: Construct, id: string, props: MachineGroupProps): CfnAutoScalingGroup {
   const { environment, role, name, statements, sessions, targetGroupArns, updatePolicy } = props;
@@ -68,7 +71,7 @@ export function createMachineGroup(scope: Construct, id: string, props: MachineG
   return group;
 }
 
-/** The update policy of a group with one machine that cannot run twice: the old machine is terminated before the new one starts. */
+/** An update policy for singleton groups, which terminates the old instance before launching the new one. */
 export function oldMachineFirst(): CfnUpdatePolicy {
   return {
     autoScalingInstanceRefresh: {

@@ -1,4 +1,4 @@
-/** The roles that a machine can have: what its user data chooses. */
+/** The roles that an instance's user data can select. */
 
 export type MachineRole =
   | 'webhead'
@@ -11,7 +11,7 @@ export type MachineRole =
   | 'mail-sink'
   | 'box';
 
-/** The unit that does what machines of a role are for. */
+/** The systemd unit that runs a role's service. */
 export function unitOf(role: MachineRole): string {
   return `picl-idp-${role}.service`;
 }

@@ -1,4 +1,4 @@
-/** What stops synthesis when recorded images are too old for these sources, and a deploy when they are not baked yet. */
+/** Fails synthesis if recorded images are too old for this checkout, and fails a deploy if they are not baked yet. */
 
 import { Aws, CfnRule, Fn, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
@@ -17,15 +17,17 @@ export function rejectDeployUntilBaked(scope: Construct): void {
   new CfnRule(stack, NOT_BAKED_RULE, { assertions: [{ assert, assertDescription }] });
 }
 
-/** Recorded images that cannot read what templates tell machines. The message has one line for each setting, and the way out. */
+/**
+ * Thrown if recorded images do not support the settings in the templates. The message lists each setting and the fix.
+ */
 export class NotBaked extends Error {
   override readonly name = 'NotBaked';
   constructor(refusals: readonly string[]) {
     super(
       [
-        'recorded images cannot read what these sources tell their machines:',
+        'the recorded images do not support the settings in these templates:',
         ...refusals.map((refusal) => `  ${refusal}`),
-        `bake these sources first: ${BAKE_COMMAND}`,
+        `bake new images first: ${BAKE_COMMAND}`,
       ].join('\n'),
     );
   }

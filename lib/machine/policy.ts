@@ -1,4 +1,4 @@
-/** Statements of policies, as IAM writes them. */
+/** Helpers that build IAM policy documents as plain JSON. */
 
 import type { Environment } from '../../regions/schema.ts';
 
@@ -28,7 +28,7 @@ export function allowed(
   return condition === undefined ? statement : { ...statement, Condition: condition };
 }
 
-/** A statement of a resource's own policy, which names the principal. */
+/** An Allow statement with a principal, for a resource-based policy. */
 export function allowedTo(
   principal: Principal,
   actions: readonly string[],
@@ -38,24 +38,24 @@ export function allowedTo(
   return { ...allowed(actions, resources, condition), Principal: principal };
 }
 
-/** The account as principal: its own IAM policies decide who may do it. */
+/** The account's root principal, which delegates access to its IAM policies. */
 export function accountItself({ account }: Environment): Principal {
   return { AWS: `arn:aws:iam::${account}:root` };
 }
 
-/** For a key's policy: the account's own policies say who may do what with the key. */
+/** A key policy statement that delegates all access to the account's IAM policies. */
 export function accountDecides(environment: Environment): PolicyStatement {
   return {
     Sid: 'PoliciesOfTheAccount',
     Effect: 'Allow',
     Principal: accountItself(environment),
     Action: 'kms:*',
-    // In a key's policy `*` is the key itself.
+    // In a key policy, `*` means this key.
     Resource: '*',
   };
 }
 
-/** The trust policy of a role that a service of AWS assumes. */
+/** A trust policy that lets an AWS service assume a role. */
 export function assumedBy(service: string) {
   return {
     Version: '2012-10-17',
@@ -63,7 +63,7 @@ export function assumedBy(service: string) {
   };
 }
 
-/** Denies everybody access to a topic or queue without TLS. */
+/** Denies all non-TLS access to a topic or queue. */
 export function onlyOverTls(action: string, resource: string): PolicyStatement {
   return {
     Effect: 'Deny',

@@ -1,4 +1,4 @@
-/** What the programs of these sources read on machines: their settings, with defaults; the units that start them; the schema that they need. */
+/** Describes the release in this checkout: its settings and defaults, systemd units and Cassandra migrations. */
 
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { TOKENSERVER_SETTINGS } from '../../app/tokenserver/config.ts';
 import { WEBHEAD_SETTINGS } from '../../app/webhead/config.ts';
 import type { KnownSettings, RecordedRelease } from '../../regions/schema.ts';
 
-/** By the name of the settings file. */
+/** Keyed by the name of the settings file. */
 const SCHEMAS: Readonly<Record<string, z.ZodObject>> = {
   attach: ATTACH_SETTINGS,
   box: BOX_SETTINGS,
@@ -33,20 +33,20 @@ const SETTINGS: RecordedRelease['settings'] = Object.fromEntries(
   Object.entries(SCHEMAS).map(([file, schema]) => [file, settingsOf(schema)]),
 );
 
-/** Units of `app/units` in the project's folder. */
+/** The service units in `app/units`. */
 const UNITS = readdirSync(join(process.cwd(), 'app/units'))
   .filter((name) => name.endsWith('.service'))
   .sort();
 
-/** Steps of the ring's schema, by the names of their files. */
+/** The Cassandra migrations, by file name. */
 const MIGRATIONS = readdirSync(join(process.cwd(), 'app/storage/cassandra/migrations'))
   .flatMap((file) => /^(\d{4}-[a-z0-9-]+)\.ts$/.exec(file)?.[1] ?? [])
   .sort();
 
-/** The release of these sources, as a bake records it, but for its commit. */
+/** This checkout's release in the format that a bake records, without the commit. */
 export const RELEASE_OF_SOURCES: RecordedRelease = { units: UNITS, migrations: MIGRATIONS, settings: SETTINGS };
 
-/** Every setting of a schema, by what the schema makes of none. */
+/** Classifies each setting as required, optional or defaulted by parsing `undefined`. */
 function settingsOf(schema: z.ZodObject): KnownSettings {
   return Object.fromEntries(
     Object.entries(schema.shape).map(([name, setting]) => {

@@ -1,4 +1,4 @@
-/** Selects the settings that a machine's user data must set for the release in its image. */
+/** Selects the settings that user data must contain for the release in an instance's image. */
 
 import type { KnownSettings, RecordedRelease } from '../../regions/schema.ts';
 import { type MachineRole, unitOf } from './machine-role.ts';
@@ -7,25 +7,28 @@ import type { Settings, SettingsFile, UserDataOptions } from './user-data.ts';
 
 interface Selection<Value> {
   readonly selected: Value;
-  /** Why the image is too old, one sentence for each setting. */
+  /** The reasons why the image is too old, one per setting. */
   readonly refusals: readonly string[];
 }
 
-/** Roles that had machines before any release had a program for them. No request needs them, so such a release may go on. */
+/**
+ * Roles whose instances existed before any release had a service for them. They serve no requests, so they may stay
+ * idle.
+ */
 const IDLE_IN_OLDER_RELEASES: readonly MachineRole[] = ['log-router', 'generator'];
 
-/** The settings files of a machine, for the release in its image: none when that release has no program for the role. */
+/** Adapts an instance's settings files to a release. Selects nothing if the release has no unit for the role. */
 export function selectFiles(
   { role, files }: UserDataOptions,
   release: RecordedRelease,
 ): Selection<readonly SettingsFile[]> {
   const unit = unitOf(role);
   if (!release.units.includes(unit))
-    return { selected: [], refusals: IDLE_IN_OLDER_RELEASES.includes(role) ? [] : [`it has no ${unit}`] };
+    return { selected: [], refusals: IDLE_IN_OLDER_RELEASES.includes(role) ? [] : [`the release has no ${unit}`] };
   return selectEach(files, release);
 }
 
-/** Settings files of programs that the release is known to have. */
+/** Adapts settings files to a release without checking its units. */
 export function selectEach(
   files: readonly SettingsFile[],
   release: RecordedRelease,
@@ -38,18 +41,18 @@ export function selectEach(
 }
 
 /**
- * Chooses what a settings file must hold for a release: whatever differs from the release's own defaults, in the order of today's
- * settings. A default that is new since the release is left out, so that its program goes on as it did.
+ * Selects the values that differ from the release's defaults, in the order of the current schema. A setting that was
+ * added after the release is omitted if it has its default value.
  */
 function selectSettings(
   { name, settings, forOlderReleases = {}, onlyWhereKnown = [] }: SettingsFile,
   release: RecordedRelease,
 ): Selection<Settings> {
   const today = RELEASE_OF_SOURCES.settings[name];
-  // Of a program that is not ours, and that no release can be asked about.
+  // The file is for a third-party program, whose settings are not recorded.
   if (today === undefined) return { selected: settings, refusals: [] };
   const known = release.settings[name];
-  if (known === undefined) return { selected: {}, refusals: [`no program of it reads ${name}.env`] };
+  if (known === undefined) return { selected: {}, refusals: [`no program in the release reads ${name}.env`] };
   const [defaults, knownDefaults] = [defaultsOf(today), defaultsOf(known)];
   const isRequired = (setting: string) => known[setting] === 'required';
   const meant = new Map([
@@ -70,13 +73,13 @@ function selectSettings(
   return {
     selected: Object.fromEntries(selected),
     refusals: [
-      ...unknown.map((setting) => `${setting} is no setting of it`),
-      ...missing.map((setting) => `${setting} is required by it, and these sources have none`),
+      ...unknown.map((setting) => `${setting} is not supported by the release`),
+      ...missing.map((setting) => `${setting} is required by the release, but this checkout does not set it`),
     ],
   };
 }
 
-/** The settings that have a default, with it. */
+/** Returns the default value of each setting that has one. */
 export function defaultsOf(known: KnownSettings): Settings {
   return Object.fromEntries(
     Object.entries(known).flatMap(([setting, unset]) => (typeof unset === 'object' ? [[setting, unset.default]] : [])),

@@ -1,4 +1,4 @@
-/** A stateful machine: its volume, and perhaps its address, stay when the machine is replaced. */
+/** An instance whose data volume and optional Elastic IP survive its replacement. */
 
 import { CfnAutoScalingGroup } from 'aws-cdk-lib/aws-autoscaling';
 import { CfnEIP, CfnVolume } from 'aws-cdk-lib/aws-ec2';
@@ -20,51 +20,54 @@ import { allowed, type Condition, type PolicyStatement } from './policy.ts';
 import { checkedSettings, type Settings, type SettingsFile } from './user-data.ts';
 
 const GRACE_SECONDS = 300;
-/** The previous machine may still be shutting down. */
+/** The previous instance may still be shutting down. */
 const ATTACH_WAIT_MS_MAX = 600_000;
 
 export interface StatefulMachineProps {
   readonly environment: Environment;
   readonly region: Region;
   readonly zone: Zone;
-  /** Its name in this environment and region, which never changes: its retained resources have it as a tag. */
+  /**
+   * A name that is unique in the environment and region. It must never change, because retained resources are tagged
+   * with it.
+   */
   readonly name: string;
   readonly role: MachineRole;
   readonly subnetId: string;
   readonly image: StartImage;
   readonly instanceType: string;
   readonly securityGroups: readonly SecurityGroup[];
-  /** Settings of the role, beside those by which the machine finds its volume and address. */
+  /** The role's settings. The ATTACH_* settings are added automatically. */
   readonly settings: Settings;
-  /** Settings of programs beside the role's own. @default - none */
+  /** Settings files for other programs on the instance. @default - none */
   readonly otherFiles?: readonly SettingsFile[];
   readonly statements: readonly PolicyStatement[];
   readonly volumeGiB: number;
   readonly mountPoint: string;
-  /** Resources that must exist before a machine, beside its volume and address. @default - none */
+  /** Extra resources that must exist before the instance launches. @default - none */
   readonly after?: readonly IDependable[];
-  /** A key of ours for the volume and the machine's own disk. @default - AWS's own key for volumes */
+  /** The KMS key for the data and root volumes. @default - the AWS managed key for EBS */
   readonly keyArn?: string;
-  /** Tags of the volume, beside its own; a backup plan looks for one. @default - none */
+  /** Extra volume tags, such as the backup plan's selection tag. @default - none */
   readonly volumeTags?: Readonly<Record<string, string>>;
   /**
-   * `deploy`: a changed template ends the machine and starts the next one. `operators`: a deploy leaves machines alone, and the group stands
-   * empty until an operator raises it.
+   * With `deploy`, a template change replaces the instance. With `operators`, a deploy never replaces it, and the group
+   * stays empty until an operator scales it up.
    */
   readonly replacedBy: 'deploy' | 'operators';
-  /** Whether it has a public address that it keeps. @default false */
+  /** Whether to allocate an Elastic IP. @default false */
   readonly elasticAddress?: boolean;
-  /** Target groups that the machine joins. @default - none */
+  /** Target groups that the instance joins. @default - none */
   readonly targetGroupArns?: readonly string[];
 }
 
 /**
- * At most one machine, in one zone, and its retained resources.
- * Resources: a volume and, if asked for, an elastic address, both retained where data is kept; an IAM role that may attach these to this
- * machine and to no other; a launch template; an Auto Scaling group of at most one.
- * Failure behaviour: a machine that dies is started again in its zone and takes its volume and address back; a lost zone's machine waits for
- * its zone, since the volume cannot leave it. A deploy ends the machine before it starts the next one, where a deploy may. The machine itself
- * is not protected from deletion: that only costs the time until the next one has its volume.
+ * At most one instance in a fixed zone, with persistent storage.
+ * Resources: a volume and an optional Elastic IP, both retained if `keepsData` is set; an IAM role that can attach them
+ * only to this instance; a launch template; an Auto Scaling group of at most one instance.
+ * Failure behavior: a failed instance is replaced in the same zone, and the new one attaches the volume and address. A
+ * volume cannot change zones, so the instance is down during a zone outage. A deploy that replaces the instance
+ * terminates it first. There is no termination protection, because a termination causes only brief downtime.
  */
 export class StatefulMachine extends Construct {
   readonly groupName: string;
@@ -86,16 +89,16 @@ export class StatefulMachine extends Construct {
       sessions: true,
     });
     const group = this.addMachine(props, role.profileArn);
-    // A machine that starts before them would look for them in vain.
+    // The instance needs these resources at boot.
     group.node.addDependency(role, ...retained, ...(props.after ?? []));
     this.groupName = group.ref;
     this.volumeId = volume.ref;
     acknowledge(this, findingsLeft(props));
   }
 
-  /** @throws RangeError when the machine was not asked to have one. */
+  /** The public IP address. @throws RangeError unless the `elasticAddress` prop was set. */
   get elasticAddress(): string {
-    if (this.address === undefined) throw new RangeError(`${this.node.path} has no elastic address`);
+    if (this.address === undefined) throw new RangeError(`${this.node.path} has no Elastic IP`);
     return this.address.attrPublicIp;
   }
 
@@ -140,21 +143,21 @@ export class StatefulMachine extends Construct {
       tags: { [MACHINE_TAG]: statefulName(props) },
       detailedMonitoring: environment.keepsData,
       ...(keyArn === undefined ? {} : { kmsKeyId: keyArn }),
-      // The machine needs a temporary public address to call EC2, until it has attached its own.
+      // The instance needs a temporary public address to call EC2 until it has associated its Elastic IP.
       publicAddress: props.elasticAddress === true,
     });
-    // If the image cannot be baked, the launch template does not change: a machine that is replaced meanwhile starts from the old image.
+    // If the bake fails, the launch template stays unchanged, so a replacement instance still uses the old image.
     template.node.addDependency(...(props.after ?? []));
     const group = new CfnAutoScalingGroup(this, 'Machine', {
       vpcZoneIdentifier: [props.subnetId],
       minSize: replacedBy === 'operators' ? '0' : '1',
       maxSize: '1',
       launchTemplate: { launchTemplateId: template.attrLaunchTemplateId, version: template.attrLatestVersionNumber },
-      // A load balancer's health check must not replace the machine: its data exists nowhere else.
+      // A failed load balancer health check must not replace the instance, because its data exists nowhere else.
       healthCheckType: 'EC2',
       healthCheckGracePeriod: GRACE_SECONDS,
       metricsCollection: [{ granularity: '1Minute', metrics: ['GroupInServiceInstances', 'GroupDesiredCapacity'] }],
-      // Protects a group that no deploy may replace from deletion too. An update can turn this off first.
+      // A group that deploys must not replace is also protected from deletion. An update can turn this off.
       ...(environment.keepsData && replacedBy === 'operators' ? { deletionProtection: 'prevent-all-deletion' } : {}),
       ...(targetGroupArns === undefined ? {} : { targetGroupArns: [...targetGroupArns] }),
       tags: [
@@ -162,18 +165,21 @@ export class StatefulMachine extends Construct {
         { key: 'picl-idp:zone', value: zone.id, propagateAtLaunch: false },
       ],
     });
-    // Two machines cannot hold one volume.
+    // A volume can be attached to only one instance at a time.
     if (replacedBy === 'deploy') group.cfnOptions.updatePolicy = oldMachineFirst();
     return group;
   }
 }
 
-/** The name for people. */
+/** The value of the Name tag. */
 function fullName({ environment, name }: StatefulMachineProps): string {
   return `${environment.name} ${name}`;
 }
 
-/** The value of the tag by which a machine finds its volume and interface. It names the environment, since an account may have several in one zone. */
+/**
+ * The tag value by which an instance finds its volume and interface. It includes the environment, because several may
+ * share an account and zone.
+ */
 function statefulName({ environment, name }: StatefulMachineProps): string {
   return `${environment.name}/${name}`;
 }
@@ -190,14 +196,14 @@ function attachSettings(props: StatefulMachineProps): Settings {
   });
 }
 
-/** Permissions to attach a machine's volume and address to that machine only. */
+/** Permissions to attach the volume and the Elastic IP to this instance only. */
 function attachStatements(props: StatefulMachineProps, elasticAddress: CfnEIP | undefined) {
   const { environment, region, keyArn } = props;
-  // By its tag, as the machine finds it: a volume that was lost may get a successor that no template made.
+  // Match by tag, because a lost volume can be replaced outside CloudFormation.
   const own = { StringEquals: { [`aws:ResourceTag/${VOLUME_TAG}`]: statefulName(props) } };
   const ofVolume = attachesToItself(props, 'ec2:AttachVolume', ec2Arn(environment, region, 'volume/*'), own);
   const throughEc2 = {
-    // EC2 decrypts the volume for as long as it is attached; the machine itself can decrypt nothing.
+    // The grant lets EC2 decrypt the attached volume. The instance itself cannot use the key.
     Bool: { 'kms:GrantIsForAWSResource': 'true' },
     StringEquals: { 'kms:ViaService': `ec2.${region.name}.amazonaws.com` },
   };
@@ -215,12 +221,12 @@ function takesAddress(props: StatefulMachineProps, { attrAllocationId }: CfnEIP)
   const address = ec2Arn(environment, region, `elastic-ip/${attrAllocationId}`);
   return [
     ...attachesToItself(props, 'ec2:AssociateAddress', address),
-    // The address goes to the machine's first interface, which no tag of ours names.
+    // The address is associated with the primary network interface, which has no identifying tag.
     allowed(['ec2:AssociateAddress'], [ec2Arn(environment, region, 'network-interface/*')]),
   ];
 }
 
-/** Allows a machine to attach a resource to itself only: the instance is recognized by the tag that its launch template sets. */
+/** Allows an instance to attach a resource only to itself. A tag from the launch template identifies the instance. */
 export function attachesToItself(
   { environment, region, name }: Pick<StatefulMachineProps, 'environment' | 'region' | 'name'>,
   action: string,
@@ -237,15 +243,18 @@ export function attachesToItself(
 function findingsLeft({ environment, region, elasticAddress }: StatefulMachineProps): Readonly<Record<string, string>> {
   const ofInterfaces = `AwsSolutions-IAM5[Resource::${ec2Arn(environment, region, 'network-interface/*')}]`;
   return {
-    'CloudFormation-Validate::W3010': 'A volume belongs to one zone for life, so its zone stands in the plan.',
-    'AwsSolutions-AS3': 'Alarms ask whether each group has its machine; that one comes and another goes is no news.',
-    'AwsSolutions-IAM5[Resource::*]': 'Systems Manager, and what EC2 describes, know no resources.',
+    'CloudFormation-Validate::W3010': 'A volume cannot change zones, so its zone is fixed in the configuration.',
+    'AwsSolutions-AS3': 'Alarms report a missing instance. A routine replacement needs no notification.',
+    'AwsSolutions-IAM5[Resource::*]': 'The SSM and EC2 describe actions have no resource-level permissions.',
     [`AwsSolutions-IAM5[Resource::${ec2Arn(environment, region, 'instance/*')}]`]:
-      'A machine has no name before it starts: it is known by the tag that its own launch template gives it.',
+      'The instance ID is unknown before launch, so a condition matches a tag from the launch template.',
     [`AwsSolutions-IAM5[Resource::${ec2Arn(environment, region, 'volume/*')}]`]:
-      'A volume that was lost gets a successor, whose name no template knows: it is known by its tag.',
+      'A lost volume can be replaced outside CloudFormation, so a condition matches its tag.',
     ...(elasticAddress === true
-      ? { [ofInterfaces]: 'The first interface of a machine has no name before it starts; the address has.' }
+      ? {
+          [ofInterfaces]:
+            'The ID of the primary interface is unknown before launch. Access is limited to one Elastic IP.',
+        }
       : {}),
   };
 }

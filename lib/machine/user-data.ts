@@ -1,45 +1,45 @@
-/** User data: a few lines of shell that choose a machine's role. A reviewer reads them in the template. */
+/** Renders user data: a short shell script that writes an instance's settings and starts its service. */
 
 import { Fn, Token, Tokenization } from 'aws-cdk-lib';
 import { type MachineRole, unitOf } from './machine-role.ts';
 
 export type Settings = Readonly<Record<string, string>>;
 
-/** A file of settings below /etc/picl-idp. */
+/** A settings file in /etc/picl-idp. */
 export interface SettingsFile {
   /** For example `webhead`: the file is `webhead.env`. */
   readonly name: string;
   readonly settings: Settings;
-  /** Settings without effect today, for releases that do not start without them. @default - none */
+  /** Obsolete settings that older releases still require. @default - none */
   readonly forOlderReleases?: Settings;
-  /** Names of settings that a release which does not know them goes without. @default - none: such a release is refused */
+  /** Settings to omit for a release that does not support them. @default - none: such a release fails synthesis */
   readonly onlyWhereKnown?: readonly string[];
 }
 
 export interface UserDataOptions {
   readonly role: MachineRole;
-  /** Settings files for the role's unit and the units before it. They contain no secret. */
+  /** Settings files for the role's unit and its dependencies. They contain no secrets. */
   readonly files: readonly SettingsFile[];
 }
 
-/** User data of a machine in a region. */
+/** User data options for a specific image and region. */
 interface PlacedUserData extends UserDataOptions {
-  /** The units of the release in the machine's image: no other unit is started. */
+  /** The systemd units in the image's release. No other unit is started. */
   readonly units: readonly string[];
-  /** Units that start beside the role's own, which waits for none of them. @default - none */
+  /** Extra units to start without blocking the role's unit. @default - none */
   readonly beside?: readonly string[];
-  /** Where the role asks AWS, beside its own settings. */
+  /** Written to the role's settings file as AWS_REGION. */
   readonly regionName: string;
 }
 
 /** A value that needs no quotes in a shell's here-document or systemd's EnvironmentFile. */
 const PLAIN_VALUE = /^[\w@%+=:,./?*~-]*$/;
-/** A list as JSON, of printable characters. Between single quotes systemd leaves it as it is, without \ and ' in it. */
+/** A JSON array of printable characters. systemd reads it verbatim in single quotes, provided that it has no \ or '. */
 const LIST_VALUE = /^\[[ -&(-[\]-~]*\]$/;
 
 /**
- * The script that a machine runs once, at its first boot.
- * @throws RangeError that names the setting whose value a settings file cannot hold.
+ * Returns the script that an instance runs at first boot.
+ * @throws RangeError if a setting's value cannot be written safely to a settings file.
  */
 export function userData({ role, files, units, beside = [], regionName }: PlacedUserData): string {
   const lines = files.flatMap(({ name, settings }) => [
@@ -58,9 +58,9 @@ function startLine(unit: string, units: readonly string[]): string {
     : `# ${unit} is not started: the release in this image has no such unit.`;
 }
 
-/** User data as a launch template holds it: encoded by CloudFormation, and line by line, so that a diff shows the one that changed. */
+/** Encodes user data for a launch template. The template lists the lines separately, so that diffs are readable. */
 export function encodedUserData(options: PlacedUserData): string {
-  // `Fn.join` would write literals as one text again.
+  // `Fn.join` would merge the literals back into one string.
   return Fn.base64(Token.asString({ 'Fn::Join': ['\n', userData(options).split('\n')] }));
 }
 
@@ -70,21 +70,21 @@ function settingLine(setting: string, value: string): string {
   throw new RangeError(`${setting}: got "${value}", allowed: letters, digits and _@%+=:,./?*~-, or a list as JSON`);
 }
 
-/** Whether CloudFormation resolves the whole value during the deploy, as it does an Elastic IP address. */
+/** Whether the whole value is a single deploy-time token, such as an Elastic IP address. */
 function isOneToken(value: string): boolean {
   const fragments = Tokenization.reverseString(value);
   return fragments.length === 1 && fragments.tokens.length === 1;
 }
 
-/** Settings as variables hold them. */
+/** Converts setting values to strings for use as environment variables. */
 export function textSettings(settings: Readonly<Record<string, string | number | boolean>>): Settings {
   return Object.fromEntries(Object.entries(settings).map(([setting, value]) => [setting, String(value)]));
 }
 
 /**
- * A program's settings as text.
- * @param read the program's own reader of settings.
- * @throws ConfigError that names each setting that the program would refuse.
+ * Converts a program's settings to strings and validates them.
+ * @param read the program's configuration parser.
+ * @throws ConfigError that lists every invalid setting.
  */
 export function checkedSettings(
   read: (settings: Settings) => unknown,

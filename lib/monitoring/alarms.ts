@@ -1,4 +1,4 @@
-/** Alarms that page operators. Each links to an article of the runbook that explains it and says what to do. */
+/** CloudWatch alarms that notify operators and link to a runbook entry. */
 
 import { Token } from 'aws-cdk-lib';
 import { CfnAlarm } from 'aws-cdk-lib/aws-cloudwatch';
@@ -16,24 +16,24 @@ export interface Metric {
 }
 
 export interface AlarmProps {
-  /** The heading of its runbook article, from which the alarm's name and the link's anchor are made. */
+  /** The title of the runbook entry. The alarm's name and link are derived from it. */
   readonly article: string;
-  /** The zone or node, where an article has an alarm for each. */
+  /** The zone, node or role, if several alarms share a title. */
   readonly which?: string;
   readonly metric: Metric | Computed;
   readonly when: 'above' | 'below';
   readonly threshold: number;
-  /** Rings after so many periods in a row. */
+  /** The number of consecutive breaching periods after which the alarm fires. */
   readonly periods: number;
   /** @default 60 */
   readonly periodSeconds?: number;
   /** Evaluates whole periods of the UTC clock, such as calendar days. @default false: the window slides */
   readonly wallClock?: boolean;
-  /** What a missing metric means: with `breaching` the alarm rings, with `ignore` it stays as it is. @default notBreaching */
+  /** CloudWatch's `TreatMissingData`. @default notBreaching */
   readonly missing?: 'breaching' | 'notBreaching' | 'ignore';
 }
 
-/** Arithmetic over metrics. */
+/** A metric math expression and its input metrics. */
 interface Computed {
   readonly expression: string;
   readonly label: string;
@@ -47,8 +47,8 @@ export interface AlarmsProps {
 }
 
 /**
- * The alarms of a region.
- * Resources: an alarm for each call of `add`, which notifies one topic when it rings and when it is over.
+ * A region's alarms.
+ * Resources: one alarm per call of `add`. Each notifies the topic when it fires and when it clears.
  */
 export class Alarms extends Construct {
   private readonly props: AlarmsProps;
@@ -59,8 +59,8 @@ export class Alarms extends Construct {
   }
 
   /**
-   * @param id never changes, since the alarm's logical id is made from it.
-   * @throws RangeError when its name would be known only after a deploy: people look for alarms by name.
+   * @param id must never change, because the alarm's logical ID is derived from it.
+   * @throws RangeError if the name contains a deploy-time token. Operators need predictable names to search for.
    */
   add(id: string, { article, which, metric, when, threshold, periods, ...options }: AlarmProps): void {
     const { periodSeconds = MINUTE_SECONDS, missing = 'notBreaching', wallClock = false } = options;

@@ -1,4 +1,4 @@
-/** The month's budget of an environment. */
+/** An environment's monthly cost budget. */
 
 import { createHash } from 'node:crypto';
 import { CfnBudget } from 'aws-cdk-lib/aws-budgets';
@@ -7,7 +7,7 @@ import { Construct } from 'constructs';
 const PERCENT_SPENT = 80;
 const PERCENT_FORECAST = 100;
 const SUFFIX_CHARACTERS = 6;
-/** The heading of its article. AWS's mail names the budget and has no room for a link. */
+/** The budget is named after its runbook entry, because AWS's email shows the name but cannot include a link. */
 const ARTICLE = 'The budget is nearly spent';
 
 export interface BudgetProps {
@@ -16,11 +16,12 @@ export interface BudgetProps {
   readonly mailbox: string;
 }
 
-/** Resources: a budget over the environment's account, which mails the owner when most of it is spent, and when the forecast exceeds it. */
+/** Resources: an account-wide budget that sends an email at 80% of actual spend and at 100% of forecast spend. */
 export class Budget extends Construct {
   constructor(scope: Construct, id: string, { environmentName, dollarsAMonth, mailbox }: BudgetProps) {
     super(scope, id);
-    // Another mailbox replaces the budget, and CloudFormation makes the new one first: it needs a name that is not taken.
+    // Changing the email address replaces the budget. CloudFormation creates the new one first, so it needs a different
+    // name.
     const nameSuffix = createHash('sha256').update(mailbox).digest('hex').slice(0, SUFFIX_CHARACTERS);
     const notify = (notificationType: 'ACTUAL' | 'FORECASTED', threshold: number) => ({
       notification: { notificationType, comparisonOperator: 'GREATER_THAN', threshold, thresholdType: 'PERCENTAGE' },

@@ -1,4 +1,4 @@
-/** The dashboard of an environment: all regions side by side, on one page. */
+/** An environment's CloudWatch dashboard, which shows all regions side by side. */
 
 import { CfnDashboard } from 'aws-cdk-lib/aws-cloudwatch';
 import { Construct } from 'constructs';
@@ -6,7 +6,7 @@ import { Construct } from 'constructs';
 const COLUMNS = 24;
 const ROW_HEIGHT = 6;
 
-/** A row of the page: one graph a region. Metrics are found by search, so that no template contains names of another region's resources. */
+/** A dashboard row with one graph per region. SEARCH expressions avoid references to resources in other regions. */
 interface Row {
   readonly title: string;
   readonly expressions: readonly string[];
@@ -18,30 +18,30 @@ const ROWS: readonly Row[] = [
     expressions: [search('AWS/ApplicationELB,LoadBalancer', 'RequestCount', 'Sum')],
   },
   {
-    title: 'errors of ours',
+    title: '5xx responses',
     expressions: [
       search('AWS/ApplicationELB,LoadBalancer', 'HTTPCode_Target_5XX_Count', 'Sum'),
       search('AWS/ApplicationELB,LoadBalancer', 'HTTPCode_ELB_5XX_Count', 'Sum'),
     ],
   },
   {
-    title: 'slowest of a hundred answers, seconds',
+    title: 'p99 latency (seconds)',
     expressions: [search('AWS/ApplicationELB,LoadBalancer', 'TargetResponseTime', 'p99')],
   },
   {
-    title: 'machines in service',
+    title: 'instances in service',
     expressions: [search('AWS/AutoScaling,AutoScalingGroupName', 'GroupInServiceInstances', 'Minimum')],
   },
   {
-    title: 'processors, percent',
+    title: 'CPU utilization (%)',
     expressions: [search('AWS/EC2,AutoScalingGroupName', 'CPUUtilization', 'Average')],
   },
   {
-    title: 'behind TCP balancers: ring nodes and log routers that answer',
+    title: 'healthy NLB targets (Cassandra nodes and log routers)',
     expressions: [search('AWS/NetworkELB,LoadBalancer,TargetGroup', 'HealthyHostCount', 'Minimum')],
   },
   {
-    title: 'volumes: operations waiting',
+    title: 'EBS queue length',
     expressions: [search('AWS/EBS,VolumeId', 'VolumeQueueLength', 'Average')],
   },
 ];

@@ -1,15 +1,15 @@
-/** Alarms on what faces the internet: mail and its bounces, the firewall, the ways out. */
+/** Alarms for SES, the bounce and account event queues, WAF and NAT gateways. */
 
 import type { Alarms, Metric } from './alarms.ts';
 
 const HOUR_SECONDS = 3600;
-/** Above it AWS reviews the account, and at 10 percent may stop its mail. */
+/** AWS reviews the account above this rate, and may pause sending at 10%. */
 const BOUNCE_RATE_MAX = 0.05;
-/** Above it AWS reviews the account, and at half a percent may stop its mail. */
+/** AWS reviews the account above this rate, and may pause sending at 0.5%. */
 const COMPLAINT_RATE_MAX = 0.001;
 const FIVE_MINUTES_SECONDS = 300;
 const BLOCKED_MAX = 5000;
-/** Receives in five minutes: half as many as one event causes that cannot be handled. */
+/** Redeliveries per five minutes. A single failing event causes twice this number. */
 const COME_BACK_MAX = 10;
 
 /** Alarms for bounces and complaints, and for bounce notices that no dbwriter processes. */
@@ -19,7 +19,7 @@ export function addMailAlarms(
 ): void {
   const reputation = (name: string) => ({ namespace: 'AWS/SES', name, statistic: 'Average' });
   alarms.add('MailBounces', {
-    article: 'Too much mail bounces',
+    article: 'SES bounce rate is high',
     metric: reputation('Reputation.BounceRate'),
     when: 'above',
     threshold: BOUNCE_RATE_MAX,
@@ -27,7 +27,7 @@ export function addMailAlarms(
     periodSeconds: HOUR_SECONDS,
   });
   alarms.add('MailComplaints', {
-    article: 'Too many people complain about our mail',
+    article: 'SES complaint rate is high',
     metric: reputation('Reputation.ComplaintRate'),
     when: 'above',
     threshold: COMPLAINT_RATE_MAX,
@@ -36,29 +36,29 @@ export function addMailAlarms(
   });
   addQueueAlarms(alarms, {
     ids: { waiting: 'BouncesWait', dead: 'BouncesDead' },
-    articles: { waiting: 'Nobody reads the bounces', dead: 'A bounce could not be handled' },
+    articles: { waiting: 'Bounce queue is backed up', dead: 'Bounce dead-letter queue is not empty' },
     names: { waiting: bounceQueueName, dead: deadLetterQueueName },
     ageSecondsMax: HOUR_SECONDS,
   });
 }
 
-/** Alarms for account events that token servers do not read: old credentials stay valid meanwhile. */
+/** Alarms for unprocessed account events. Old credentials stay valid until a token server processes the event. */
 export function addEventAlarms(
   alarms: Alarms,
   { queueName, deadLetterQueueName }: { queueName: string; deadLetterQueueName: string },
 ): void {
   addQueueAlarms(alarms, {
     ids: { waiting: 'EventsWait', dead: 'EventsDead' },
-    articles: { waiting: 'Nobody reads account events', dead: 'An account event could not be handled' },
+    articles: { waiting: 'Account event queue is backed up', dead: 'Account event dead-letter queue is not empty' },
     names: { waiting: queueName, dead: deadLetterQueueName },
     ageSecondsMax: FIVE_MINUTES_SECONDS,
   });
-  // The age of the oldest event leaves out those that were handed out three times.
+  // ApproximateAgeOfOldestMessage ignores messages that were received three times, so retries need a separate alarm.
   alarms.add('EventsComeBack', {
-    article: 'Account events come back',
+    article: 'Account events are failing repeatedly',
     metric: {
       expression: 'received - FILL(done, 0)',
-      label: 'events handed out and not done',
+      label: 'events received but not deleted',
       of: {
         received: queueMetric(queueName, { name: 'NumberOfMessagesReceived', statistic: 'Sum' }),
         done: queueMetric(queueName, { name: 'NumberOfMessagesDeleted', statistic: 'Sum' }),
@@ -78,7 +78,7 @@ interface QueueAlarms {
   readonly ageSecondsMax: number;
 }
 
-/** Alarms for a queue that nobody reads, and for messages that its readers could not handle. */
+/** Alarms for a queue's backlog and its dead-letter queue. */
 function addQueueAlarms(alarms: Alarms, { ids, articles, names, ageSecondsMax }: QueueAlarms): void {
   alarms.add(ids.waiting, {
     article: articles.waiting,
@@ -105,7 +105,7 @@ function queueMetric(queueName: string, metric: Pick<Metric, 'name' | 'statistic
 /** An alarm for many blocked requests: a flood, or clients that the firewall blocks by mistake. */
 export function addFirewallAlarm(alarms: Alarms, { aclName, region }: { aclName: string; region: string }): void {
   alarms.add('FirewallBlocks', {
-    article: 'The firewall blocks many requests',
+    article: 'WAF is blocking many requests',
     metric: {
       namespace: 'AWS/WAFV2',
       name: 'BlockedRequests',
@@ -126,7 +126,7 @@ export function addNatAlarms(
 ): void {
   for (const { slot, gatewayId, zoneId } of natGatewayIds) {
     alarms.add(`NatFullInSlot${slot}`, {
-      article: 'A NAT gateway has no ports left',
+      article: 'NAT gateway ports are exhausted',
       which: zoneId,
       metric: {
         namespace: 'AWS/NATGateway',

@@ -1,4 +1,7 @@
-/** Alarms on what machines say of themselves: log routers find it in the lines that they pass on, and tell CloudWatch in their own region. */
+/**
+ * Alarms on custom metrics ("figures"), which log routers extract from log lines and publish to CloudWatch in their
+ * region.
+ */
 
 import { isPrimary, witnessRegion } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
@@ -10,12 +13,12 @@ import type { Alarms, Metric } from './alarms.ts';
 
 const FIVE_MINUTES_SECONDS = 300;
 const HOUR_SECONDS = 3600;
-/** A compaction may need as much room again as the rows that it merges; at 90 percent a node is not well. */
+/** A compaction can need as much free space as the data that it merges. At 90%, a node reports itself unhealthy. */
 const VOLUME_PERCENT_MAX = 70;
 const CERTIFICATE_DAYS_MIN = 60;
-/** Whole days: two rounds in a row have failed after them, and three days are left until deletions are forgotten. */
+/** Fires at seven full days, when two consecutive repairs have failed and tombstones expire in three days. */
 const REPAIR_DAYS_MAX = 6;
-/** In five minutes, of all machines: a process that ends as it starts is started again some thirty times. */
+/** Restarts per five minutes across all instances. One process that crashes at startup causes about 30. */
 const RESTARTS_MAX = 10;
 const SEARCH_WAIT_SECONDS_MAX = 600;
 /** The archive is written once an hour. */
@@ -29,7 +32,7 @@ interface FigureAlarmsOptions {
   readonly routers: LogRouters;
 }
 
-/** Alarms on figures in log lines, and on the log routers' own: none where the routers have no program, and nothing could ever ring. */
+/** Adds alarms on log-based metrics and router metrics. Adds none if the image has no log router to publish them. */
 export function addFigureAlarms(alarms: Alarms, options: FigureAlarmsOptions): void {
   const { environment, region, images, routers } = options;
   if (!routers.areAtWork) return;
@@ -37,7 +40,7 @@ export function addFigureAlarms(alarms: Alarms, options: FigureAlarmsOptions): v
   const witness = isPrimary(environment, region) ? witnessRegion(environment) : undefined;
   const isHeard = (ringNode: Region['ringNodes'][number]) =>
     hasLogAgent(ringImage(images, { environment, ringNode }).release.units);
-  // A witness has no log routers: its lines come to the primary region, and its figures with them.
+  // The witness sends its logs to the primary region, so its metrics are published there.
   const ofWitness = witness?.ringNodes.filter(isHeard) ?? [];
   for (const { name } of [...region.ringNodes.filter(isHeard), ...ofWitness]) addNodeAlarms(alarms, namespace, name);
   for (const { name } of ofWitness) addWitnessAlarm(alarms, namespace, name);
@@ -55,7 +58,7 @@ function addNodeAlarms(alarms: Alarms, namespace: string, name: string): void {
     dimensions: { Node: name },
   });
   alarms.add(`${pascal(name)}Fills`, {
-    article: 'A ring volume fills up',
+    article: 'Cassandra disk usage is high',
     which: name,
     metric: metric('VolumeUsedPercent', 'Maximum'),
     when: 'above',
@@ -64,33 +67,36 @@ function addNodeAlarms(alarms: Alarms, namespace: string, name: string): void {
     periodSeconds: FIVE_MINUTES_SECONDS,
   });
   alarms.add(`${pascal(name)}CertificateOld`, {
-    article: "A ring node's certificate runs out",
+    article: 'Cassandra certificate expires soon',
     which: name,
     metric: metric('CertificateDays', 'Minimum'),
     when: 'below',
     threshold: CERTIFICATE_DAYS_MIN,
     periods: 1,
     periodSeconds: HOUR_SECONDS,
-    // A node that is down for a while has the same certificate afterwards.
+    // Keep the alarm state while the node is down, because its certificate does not change.
     missing: 'ignore',
   });
   alarms.add(`${pascal(name)}RepairLate`, {
-    article: "A ring node's repair is late",
+    article: 'Cassandra repair is overdue',
     which: name,
     metric: metric('RepairDays', 'Maximum'),
     when: 'above',
     threshold: REPAIR_DAYS_MAX,
     periods: 1,
     periodSeconds: HOUR_SECONDS,
-    // A node that is down is not repaired meanwhile.
+    // Keep the alarm state while the node is down, because no repair runs then.
     missing: 'ignore',
   });
 }
 
-/** The other nodes' balancer asks them itself, also while no line arrives. A witness has none: its silence is bad news. */
+/**
+ * The witness has no load balancer to check its health, so it is monitored through its logs, and missing data fires the
+ * alarm.
+ */
 function addWitnessAlarm(alarms: Alarms, namespace: string, name: string): void {
   alarms.add(`${pascal(name)}Silent`, {
-    article: 'A ring node does not answer',
+    article: 'Cassandra node is unhealthy',
     which: name,
     metric: { namespace, name: 'NodeWell', statistic: 'Minimum', dimensions: { Node: name } },
     when: 'below',
@@ -116,17 +122,18 @@ function addQueueAlarms(alarms: Alarms, { namespace, router, hasArchive }: Queue
   });
   const lasting = { when: 'above', periods: 3, periodSeconds: FIVE_MINUTES_SECONDS } as const;
   alarms.add(`${id}Waits`, {
-    article: 'Log lines wait',
+    article: 'Log delivery is delayed',
     which: router,
     metric: waiting('search'),
     threshold: SEARCH_WAIT_SECONDS_MAX,
     ...lasting,
-    // Routers tell it each minute: without it, nobody would see any figure of these alarms. A deploy replaces a router in less time.
+    // Routers publish this every minute. If it is missing, the other alarms in this file have no data either. A deploy
+    // replaces a router before this fires.
     missing: 'breaching',
   });
   if (hasArchive) {
     alarms.add(`${id}ArchiveWaits`, {
-      article: 'Log lines wait',
+      article: 'Log delivery is delayed',
       which: `${router}, archive`,
       metric: waiting('archive'),
       threshold: ARCHIVE_WAIT_SECONDS_MAX,
@@ -134,7 +141,7 @@ function addQueueAlarms(alarms: Alarms, { namespace, router, hasArchive }: Queue
     });
   }
   alarms.add(`${id}Refused`, {
-    article: 'The search refuses log lines',
+    article: 'OpenSearch is rejecting log lines',
     which: router,
     metric: { namespace, name: 'LinesRefused', statistic: 'Sum', dimensions: { Router: router } },
     when: 'above',
@@ -144,19 +151,19 @@ function addQueueAlarms(alarms: Alarms, { namespace, router, hasArchive }: Queue
   });
 }
 
-/** Alarms on what should not happen, and is told only when it does: a missing metric is good news. */
+/** Alarms on error counters. These are published only when nonzero, so missing data is healthy. */
 function addCountAlarms(alarms: Alarms, namespace: string): void {
   const counted = (name: string) =>
     ({ metric: { namespace, name, statistic: 'Sum' }, when: 'above', periodSeconds: FIVE_MINUTES_SECONDS }) as const;
   alarms.add('LinesLost', { article: 'Log lines were lost', ...counted('LinesLost'), threshold: 0, periods: 1 });
   alarms.add('HintsNotKept', {
-    article: 'A ring node misses writes',
+    article: 'Cassandra hint window is exceeded',
     ...counted('HintsNotKept'),
     threshold: 0,
     periods: 1,
   });
   alarms.add('ProcessesEnd', {
-    article: 'Processes end and start again',
+    article: 'Service processes are crash-looping',
     ...counted('ProcessesRestarted'),
     threshold: RESTARTS_MAX,
     periods: 3,

@@ -10,8 +10,8 @@ export interface OperatorsTopicProps {
 }
 
 /**
- * Resources: a topic, its policy, and a subscription for a mailbox, active once its owner confirmed.
- * Failure behaviour: each region has its own, so that the others still notify when one is lost.
+ * Resources: an SNS topic, its policy, and an email subscription that the recipient must confirm.
+ * Failure behavior: each region has a separate topic, so a regional outage does not silence the other regions.
  */
 export class OperatorsTopic extends Construct {
   readonly arn: string;

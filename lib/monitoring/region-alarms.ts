@@ -1,4 +1,4 @@
-/** Alarms on whole regions, as the internet sees them. */
+/** Alarms on each region's availability from the internet. */
 
 import type { Construct } from 'constructs';
 import { servingRegions } from '../../regions/derived.ts';
@@ -6,24 +6,24 @@ import type { Environment, Region } from '../../regions/schema.ts';
 import { checkRegion } from '../edge/public-names.ts';
 import type { Alarms } from './alarms.ts';
 
-/** Recalled from AWS's documentation: Route 53 sends metrics of its checks to CloudWatch in this region only. */
+/** Route 53 publishes health check metrics only in this region (not verified on AWS). */
 export const ROUTE_53_METRICS_REGION = 'us-east-1';
-/** The slower and cheaper interval, since this check moves no traffic. */
+/** The slower, cheaper interval is enough, because this check does not affect routing. */
 const CHECK_SECONDS = 30;
 
 interface RegionAlarmsOptions {
   readonly environment: Environment;
   /** The region of the alarms. */
   readonly region: Pick<Region, 'name'>;
-  /** The check that decides whether clients are sent to this region; undefined where no clients are served. */
+  /** The health check that controls routing to this region. Undefined if the region serves no clients. */
   readonly ownCheckId: string | undefined;
 }
 
 /**
- * An alarm for each region that does not answer. Only us-east-1 has the metrics, so this adds nothing elsewhere: an environment without that
- * region gets a `RegionAlarmsStack` there.
- * Resources: for each other region a check of its own. The one that sends clients is made by that region, which may be deployed later, or by
- * itself: this one asks the same path of the same name.
+ * Adds a health check alarm for each serving region. Only us-east-1 has the metrics, so this does nothing in other
+ * regions. An environment that does not use us-east-1 gets a `RegionAlarmsStack` there.
+ * Resources: a duplicate health check for each other region. The check that controls routing belongs to that region's
+ * stack, which may be deployed later or separately.
  */
 export function addRegionAlarms(
   scope: Construct,
@@ -41,7 +41,7 @@ export function addRegionAlarms(
             everySeconds: CHECK_SECONDS,
           });
     alarms.add(`Silent${asked.name}`, {
-      article: 'A region does not answer',
+      article: 'Region health check is failing',
       which: asked.name,
       metric: {
         namespace: 'AWS/Route53',

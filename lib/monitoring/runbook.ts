@@ -1,13 +1,13 @@
-/** Where people read what an alarm means: every alarm leads to one article of the runbook. */
+/** Builds links from alarms to their runbook entries. */
 
 const RUNBOOK = 'docs/runbook.md';
 
-/** What an alarm's description ends with. @param article the heading of its article. */
+/** Returns the link for an alarm's description. @param article the title of the runbook entry. */
 export function runbookLink(article: string): string {
-  return `What to do: ${RUNBOOK}#${anchorOf(article)}`;
+  return `Runbook: ${RUNBOOK}#${anchorOf(article)}`;
 }
 
-/** The anchor of a heading, as GitHub makes it. */
+/** Returns the anchor that GitHub generates for a Markdown heading. */
 export function anchorOf(heading: string): string {
   return heading
     .toLowerCase()

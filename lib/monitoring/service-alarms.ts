@@ -4,17 +4,18 @@ import type { ClusterSize, Zone } from '../../regions/schema.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Alarms, Metric } from './alarms.ts';
 
-/** Percent of answers that may be server errors. */
+/** The threshold for the share of 5xx responses. */
 const ERROR_PERCENT_MAX = 1;
-/** Of a hundred answers, the slowest. */
+/** The p99 latency threshold for each role. */
 const SLOW_SECONDS: Readonly<Record<string, number>> = { webhead: 1, keysigner: 0.25, dbwriter: 0.75, tokenserver: 1 };
+/** Logical IDs are derived from these names, so they must not change. */
 const NAMES: Readonly<Record<string, string>> = {
-  webhead: 'Webheads',
-  keysigner: 'Keysigners',
-  dbwriter: 'Dbwriters',
-  tokenserver: 'Token servers',
+  webhead: 'Webhead',
+  keysigner: 'Keysigner',
+  dbwriter: 'Dbwriter',
+  tokenserver: 'Token server',
 };
-/** Processor load above which the other zones' machines cannot take a lost zone's share. */
+/** Above this CPU utilization, the remaining zones could not absorb a zone outage. */
 const BUSY_PERCENT = 65;
 const CERTIFICATE_DAYS_MIN = 21;
 const DAY_SECONDS = 86_400;
@@ -24,7 +25,7 @@ interface ClusterAlarmsOptions {
   readonly size: ClusterSize;
 }
 
-/** Alarms on a cluster: its answers, its balancer, its machines. */
+/** Adds alarms on a cluster's responses, load balancer, instances and certificate. */
 export function addClusterAlarms(alarms: Alarms, cluster: Cluster, options: ClusterAlarmsOptions): void {
   addAnswerAlarms(alarms, cluster);
   addZoneAlarms(alarms, cluster, options);
@@ -36,14 +37,14 @@ export function addClusterAlarms(alarms: Alarms, cluster: Cluster, options: Clus
   });
 }
 
-/** An alarm for a certificate that its authority did not renew in time. */
+/** Adds an alarm for a certificate that ACM has not renewed in time. */
 export function addCertificateAlarm(
   alarms: Alarms,
   id: string,
   { which, certificateArn }: { readonly which: string; readonly certificateArn: string },
 ): void {
   alarms.add(id, {
-    article: 'A certificate runs out',
+    article: 'ACM certificate expires soon',
     which,
     metric: {
       namespace: 'AWS/CertificateManager',
@@ -55,7 +56,7 @@ export function addCertificateAlarm(
     threshold: CERTIFICATE_DAYS_MIN,
     periods: 1,
     periodSeconds: DAY_SECONDS,
-    // The metric ends with the certificate, when the alarm matters most.
+    // ACM stops publishing the metric when the certificate expires, and the alarm must keep firing then.
     missing: 'ignore',
   });
 }
@@ -64,14 +65,15 @@ function addAnswerAlarms(alarms: Alarms, cluster: Cluster): void {
   const name = nameOf(cluster);
   const { role } = cluster.plan;
   const metric = (what: string, statistic: string) => balancerMetric(cluster, what, statistic);
-  // Health checks from the internet have a target group of their own: a quiet region would have more of them than of people's requests.
+  // Exclude Route 53 health checks, which use a separate target group. In a quiet region they outnumber client
+  // requests.
   const ofClients = (what: string) =>
     balancerMetric(cluster, what, 'Sum', { TargetGroup: cluster.balancer.targetGroupFullName });
   alarms.add(`${idOf(cluster)}Fail`, {
-    article: `${name} answer with errors`,
+    article: `${name} 5xx rate is high`,
     metric: {
       expression: '100 * (FILL(target, 0) + FILL(balancer, 0)) / requests',
-      label: 'percent of answers',
+      label: '5xx responses (%)',
       of: {
         target: ofClients('HTTPCode_Target_5XX_Count'),
         balancer: metric('HTTPCode_ELB_5XX_Count', 'Sum'),
@@ -83,14 +85,14 @@ function addAnswerAlarms(alarms: Alarms, cluster: Cluster): void {
     periods: 3,
   });
   alarms.add(`${idOf(cluster)}Slow`, {
-    article: `${name} are slow`,
+    article: `${name} latency is high`,
     metric: metric('TargetResponseTime', 'p99'),
     when: 'above',
     threshold: SLOW_SECONDS[role] ?? 1,
     periods: 5,
   });
   alarms.add(`${idOf(cluster)}TurnedAway`, {
-    article: 'A balancer turns connections away',
+    article: 'Load balancer is rejecting connections',
     which: role,
     metric: metric('RejectedConnectionCount', 'Sum'),
     when: 'above',
@@ -99,13 +101,13 @@ function addAnswerAlarms(alarms: Alarms, cluster: Cluster): void {
   });
 }
 
-/** An alarm for each zone without machines; none where there are fewer machines than zones. */
+/** Adds an alarm per zone for having no healthy instance, unless the cluster can have fewer instances than zones. */
 function addZoneAlarms(alarms: Alarms, cluster: Cluster, { zones, size }: ClusterAlarmsOptions): void {
   if (size.machinesMin < zones.length) return;
   const name = nameOf(cluster);
   for (const { id: zoneId, name: zoneName, slot } of zones) {
     alarms.add(`${idOf(cluster)}GoneInSlot${slot}`, {
-      article: `${name} are gone from a zone`,
+      article: `No healthy ${name.toLowerCase()} in a zone`,
       which: zoneId,
       metric: balancerMetric(cluster, 'HealthyHostCount', 'Minimum', {
         TargetGroup: cluster.balancer.targetGroupFullName,
@@ -129,11 +131,11 @@ function addMachineAlarms(alarms: Alarms, cluster: Cluster, { machinesMax }: Clu
     dimensions,
   });
   alarms.add(`${idOf(cluster)}TooFew`, {
-    article: 'A cluster has too few machines',
+    article: 'Auto Scaling group is below minimum size',
     which: role,
     metric: {
       expression: 'least - running',
-      label: 'machines that should run and do not',
+      label: 'missing instances',
       of: { least: group('GroupMinSize'), running: group('GroupInServiceInstances') },
     },
     when: 'above',
@@ -143,7 +145,7 @@ function addMachineAlarms(alarms: Alarms, cluster: Cluster, { machinesMax }: Clu
   });
   if (scalesWithLoad) {
     alarms.add(`${idOf(cluster)}AtLargest`, {
-      article: 'A cluster is at its largest',
+      article: 'Auto Scaling group is at maximum size',
       which: role,
       metric: group('GroupInServiceInstances'),
       when: 'above',
@@ -153,7 +155,7 @@ function addMachineAlarms(alarms: Alarms, cluster: Cluster, { machinesMax }: Clu
     return;
   }
   alarms.add(`${idOf(cluster)}Busy`, {
-    article: 'A cluster is busy',
+    article: 'Service CPU is high',
     which: role,
     metric: { namespace: 'AWS/EC2', name: 'CPUUtilization', statistic: 'Average', dimensions },
     when: 'above',
@@ -176,11 +178,13 @@ function balancerMetric(
   };
 }
 
-/** The name of a cluster's machines in headings. */
+/** The service's name in alarm titles. */
 function nameOf({ plan: { role } }: Cluster): string {
   return NAMES[role] ?? role;
 }
 
-function idOf(cluster: Cluster): string {
-  return nameOf(cluster).replaceAll(' ', '');
+/** The prefix of the alarms' construct IDs, for example `Tokenservers`. */
+function idOf({ plan: { role } }: Cluster): string {
+  const name = NAMES[role];
+  return name === undefined ? role : `${name.replaceAll(' ', '')}s`;
 }

@@ -1,4 +1,4 @@
-/** Alarms on the stateful parts of a region: ring nodes, their backups, logs. */
+/** Alarms for Cassandra nodes, their backups, log routers and OpenSearch. */
 
 import type { Ring } from '../cassandra/ring.ts';
 import type { TcpBalancer } from '../cluster/tcp-balancer.ts';
@@ -10,16 +10,16 @@ const DAY_SECONDS = 86_400;
 const HOUR_SECONDS = 3600;
 const FIVE_MINUTES_SECONDS = 300;
 const SEARCH_MIB_FREE_MIN = 10_240;
-/** Processor load above which two nodes cannot do the work of three. */
+/** Above this CPU utilization, two nodes could not carry the load of three. */
 const BUSY_PERCENT = 65;
 
-/** Alarms for each ring node that should run and does not, and for nodes that their balancer cannot reach. */
+/** Adds alarms for Cassandra nodes that are down, overloaded, stalled or unhealthy. */
 export function addRingAlarms(alarms: Alarms, ring: Ring): void {
   for (const { groupName, name } of ring.members) {
     const id = pascal(name);
-    addStatefulMachineAlarms(alarms, id, { article: 'A ring node is down', which: name, groupName });
+    addStatefulMachineAlarms(alarms, id, { article: 'Cassandra node is down', which: name, groupName });
     alarms.add(`${id}Busy`, {
-      article: 'A ring node is busy',
+      article: 'Cassandra node CPU is high',
       which: name,
       metric: {
         namespace: 'AWS/EC2',
@@ -29,29 +29,30 @@ export function addRingAlarms(alarms: Alarms, ring: Ring): void {
       },
       when: 'above',
       threshold: BUSY_PERCENT,
-      // EC2 tells the load every five minutes where detailed monitoring is off, as in loadtest: shorter periods would miss most of it.
+      // Without detailed monitoring, as in loadtest, EC2 publishes CPU only every five minutes. Shorter periods would
+      // mostly have no data.
       periods: 3,
       periodSeconds: FIVE_MINUTES_SECONDS,
     });
     addVolumeAlarm(alarms, `${id}Still`, { which: name, groupName });
   }
   if (ring.balancer !== undefined) {
-    addTcpBalancerAlarm(alarms, 'RingUnwell', { article: 'A ring node does not answer', balancer: ring.balancer });
+    addTcpBalancerAlarm(alarms, 'RingUnwell', { article: 'Cassandra node is unhealthy', balancer: ring.balancer });
   }
 }
 
-/** Alarms for log routers that should run and do not, or, where they have a program, that their balancer cannot reach. */
+/** Adds alarms for log routers that are down and, if their image has the service, for failed health checks. */
 export function addLogRouterAlarms(alarms: Alarms, { groupNames, balancer, areAtWork }: LogRouters): void {
   for (const [index, groupName] of groupNames.entries()) {
     const number = index + 1;
     const which = `log-router-${number}`;
-    addStatefulMachineAlarms(alarms, `LogRouter${number}`, { article: 'A log router is down', which, groupName });
+    addStatefulMachineAlarms(alarms, `LogRouter${number}`, { article: 'Log router is down', which, groupName });
   }
   if (!areAtWork) return;
-  addTcpBalancerAlarm(alarms, 'LogRouterUnwell', { article: 'A log router does not answer', balancer });
+  addTcpBalancerAlarm(alarms, 'LogRouterUnwell', { article: 'Log router is unhealthy', balancer });
 }
 
-/** Alarms for a machine that its group cannot start, or that fails EC2's checks. */
+/** Adds alarms for an instance that is missing or fails its EC2 status checks. */
 function addStatefulMachineAlarms(
   alarms: Alarms,
   id: string,
@@ -64,7 +65,7 @@ function addStatefulMachineAlarms(
     which,
     metric: {
       expression: 'wanted - running',
-      label: 'machines that should run and do not',
+      label: 'missing instances',
       of: { wanted: group('GroupDesiredCapacity'), running: group('GroupInServiceInstances') },
     },
     when: 'above',
@@ -72,7 +73,7 @@ function addStatefulMachineAlarms(
     periods: 3,
   });
   alarms.add(`${id}Unwell`, {
-    article: 'A machine fails its checks',
+    article: 'EC2 status check failed',
     which,
     metric: { namespace: 'AWS/EC2', name: 'StatusCheckFailed', statistic: 'Maximum', dimensions },
     when: 'above',
@@ -91,7 +92,7 @@ function addVolumeAlarm(
   { which, groupName }: { readonly which: string; readonly groupName: string },
 ): void {
   alarms.add(id, {
-    article: 'A ring volume stands still',
+    article: 'Cassandra EBS volume is stalled',
     which,
     metric: {
       namespace: 'AWS/EC2',
@@ -105,7 +106,7 @@ function addVolumeAlarm(
   });
 }
 
-/** An alarm for machines behind a TCP balancer that fail its health checks. */
+/** Adds an alarm for unhealthy targets of a Network Load Balancer. */
 function addTcpBalancerAlarm(
   alarms: Alarms,
   id: string,
@@ -117,7 +118,7 @@ function addTcpBalancerAlarm(
       metric: {
         namespace: 'AWS/NetworkELB',
         name: 'UnHealthyHostCount',
-        // The maximum over the balancer's nodes.
+        // The maximum across the load balancer's nodes.
         statistic: 'Maximum',
         dimensions: { LoadBalancer: balancer.fullName, TargetGroup },
       },
@@ -128,7 +129,7 @@ function addTcpBalancerAlarm(
   }
 }
 
-/** Alarms for backups that failed or were not made, and for copies that did not reach the other region. */
+/** Adds alarms for failed or missing backups, and for failed cross-region copies. */
 export function addBackupAlarms(
   alarms: Alarms,
   {
@@ -145,10 +146,10 @@ export function addBackupAlarms(
   });
   const hourly = { when: 'above', threshold: 0, periods: 1, periodSeconds: HOUR_SECONDS } as const;
   alarms.add('BackupFailed', {
-    article: 'A backup failed',
+    article: 'Backup job failed',
     metric: {
       expression: 'FILL(failed, 0) + FILL(expired, 0) + FILL(aborted, 0)',
-      label: 'backups that came to nothing',
+      label: 'failed, expired or aborted jobs',
       of: {
         failed: metric('NumberOfBackupJobsFailed'),
         expired: metric('NumberOfBackupJobsExpired'),
@@ -159,13 +160,13 @@ export function addBackupAlarms(
   });
   if (isCopied) {
     alarms.add('BackupCopyFailed', {
-      article: 'A copy of a backup failed',
+      article: 'Backup copy job failed',
       metric: metric('NumberOfCopyJobsFailed'),
       ...hourly,
     });
   }
   alarms.add('BackupMissing', {
-    article: 'No backup was made for a day',
+    article: 'Daily backup is missing',
     metric: metric('NumberOfBackupJobsCompleted'),
     when: 'below',
     // One backup for each volume: a volume that is no longer selected fails no job.
@@ -178,7 +179,7 @@ export function addBackupAlarms(
   });
 }
 
-/** Alarms on the search domain of the logs. */
+/** Adds alarms for the OpenSearch domain. */
 export function addSearchAlarms(
   alarms: Alarms,
   { domainName, account }: { readonly domainName: string; readonly account: string },
@@ -190,21 +191,21 @@ export function addSearchAlarms(
     dimensions: { DomainName: domainName, ClientId: account },
   });
   alarms.add('SearchRed', {
-    article: 'The search domain has lost an index',
+    article: 'OpenSearch cluster status is red',
     metric: metric('ClusterStatus.red', 'Maximum'),
     when: 'above',
     threshold: 0,
     periods: 5,
   });
   alarms.add('SearchRefuses', {
-    article: 'The search domain takes no lines',
+    article: 'OpenSearch writes are blocked',
     metric: metric('ClusterIndexWritesBlocked', 'Maximum'),
     when: 'above',
     threshold: 0,
     periods: 5,
   });
   alarms.add('SearchFull', {
-    article: 'The search domain is nearly full',
+    article: 'OpenSearch free storage is low',
     metric: metric('FreeStorageSpace', 'Minimum'),
     when: 'below',
     threshold: SEARCH_MIB_FREE_MIN,

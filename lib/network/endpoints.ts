@@ -1,30 +1,30 @@
-/** The endpoints by which machines reach AWS without the internet: each names the roles that need it. */
+/** The table of VPC endpoints and the roles that need each one. */
 
 import { idpKeysInKms } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import type { MachineRole } from '../machine/machine-role.ts';
 
 export interface EndpointRow {
-  /** The service as AWS names it in endpoints, for example `secretsmanager`. */
+  /** The last part of the endpoint's service name, for example `secretsmanager`. */
   readonly service: string;
   readonly kind: 'Interface' | 'Gateway';
   readonly roles: readonly MachineRole[];
   readonly why: string;
 }
 
-/** Every endpoint that an environment of two regions has, and who needs it. A row that no role uses, or a call without its row, fails the tests. */
+/** The endpoints of a `twoRegions` environment. Tests fail if an endpoint is unused or a required one is missing. */
 export const ENDPOINTS: readonly EndpointRow[] = [
   {
     service: 'secretsmanager',
     kind: 'Interface',
     roles: ['webhead', 'keysigner', 'dbwriter', 'tokenserver', 'ring-node', 'log-router', 'generator', 'mail-sink'],
-    why: 'secrets are read at start',
+    why: 'services read secrets at startup',
   },
   {
     service: 'ec2',
     kind: 'Interface',
     roles: ['ring-node', 'log-router'],
-    why: 'a machine takes its own volume and address',
+    why: 'instances attach their volumes and network interfaces',
   },
   {
     service: 'ssm',
@@ -38,18 +38,18 @@ export const ENDPOINTS: readonly EndpointRow[] = [
     roles: ['webhead', 'dbwriter', 'tokenserver', 'ring-node', 'log-router', 'generator', 'mail-sink'],
     why: "operators' sessions and commands",
   },
-  { service: 'monitoring', kind: 'Interface', roles: ['log-router'], why: 'figures in log lines become metrics' },
-  { service: 's3', kind: 'Gateway', roles: ['log-router'], why: 'the archive of the logs' },
+  { service: 'monitoring', kind: 'Interface', roles: ['log-router'], why: 'log routers publish metrics' },
+  { service: 's3', kind: 'Gateway', roles: ['log-router'], why: 'log routers write the log archive' },
 ];
 
 const KMS_ROW: EndpointRow = {
   service: 'kms',
   kind: 'Interface',
   roles: ['keysigner'],
-  why: 'certificates are signed where the key lies',
+  why: 'keysigners sign certificates with KMS keys',
 };
 
-/** The endpoints of an environment: one more where the key that signs certificates is in KMS. */
+/** Returns an environment's endpoints, including KMS if its certificate signing keys are there. */
 export function endpointsOf(environment: Environment): readonly EndpointRow[] {
   return idpKeysInKms(environment).length > 0 ? [...ENDPOINTS, KMS_ROW] : ENDPOINTS;
 }

@@ -1,4 +1,4 @@
-/** The log of packets that a network's rules refused. */
+/** A VPC flow log of rejected traffic. */
 
 import { CfnFlowLog } from 'aws-cdk-lib/aws-ec2';
 import { CfnRole } from 'aws-cdk-lib/aws-iam';
@@ -17,8 +17,8 @@ export interface FlowLogProps {
 }
 
 /**
- * Logs source and destination of refused packets: the first thing to read when two machines cannot connect.
- * Resources: a flow log of refused packets only, its log group, the role that writes it.
+ * Logs the source and destination of rejected packets. Check it first when two instances cannot connect.
+ * Resources: a flow log, its log group and a delivery role.
  */
 export class FlowLog extends Construct {
   constructor(scope: Construct, id: string, { environment, region, vpcId }: FlowLogProps) {
@@ -42,7 +42,7 @@ export class FlowLog extends Construct {
       ],
     });
     acknowledge(role, {
-      [`AwsSolutions-IAM5[Resource::${arn}:*]`]: 'Streams of one log group are named by the service that writes them.',
+      [`AwsSolutions-IAM5[Resource::${arn}:*]`]: 'VPC Flow Logs generates the stream names within this log group.',
     });
     const flowLog = new CfnFlowLog(this, 'Refused', {
       resourceId: vpcId,

@@ -1,4 +1,4 @@
-/** Peering between regions: which subnets of one region connect to which of another, and their routes. */
+/** Cross-region VPC peering and its routes. */
 
 import { ReferenceStrength, Stack } from 'aws-cdk-lib';
 import { CfnRoute, CfnVPCPeeringConnection } from 'aws-cdk-lib/aws-ec2';
@@ -9,31 +9,33 @@ import type { RegionNetwork } from './region-network.ts';
 import { kindCidr } from './subnets.ts';
 
 /**
- * Kinds of subnets that connect across regions: caller and called. Ring nodes connect to each other everywhere; else a region calls
- * another one for what it lacks itself. Each pair needs a route on both sides, since answers need one too.
+ * The subnet kinds that communicate across regions, as [client, server]. Cassandra nodes connect between all regions.
+ * Other clients call the primary region only for services that their region lacks. Each pair needs routes in both
+ * directions.
  */
 const PAIRS: readonly (readonly [SubnetKind, SubnetKind])[] = [
   /** Replication. */
   ['ring', 'ring'],
-  /** Log routers write into the search domain of the primary region. */
+  /** Log routers write to OpenSearch in the primary region. */
   ['logRouter', 'search'],
-  /** A witness has no log routers of its own. */
+  /** The witness region has no log routers. */
   ['ring', 'logRouter'],
-  /** Mails of a load test end in the sink beside its generators. */
+  /** During load tests, dbwriters send email to the mail sink in the generator subnets. */
   ['dbwriter', 'generator'],
 ];
 
-/** One region's side: its data, its network, and the kinds of subnets that it has. */
+/** One side of a peering connection. */
 export interface Side {
   readonly region: Region;
   readonly network: RegionNetwork;
-  /** Whether it is the primary region, which has the parts that an environment has only once. */
+  /** Whether this is the primary region, which hosts the environment's shared resources. */
   readonly primary: boolean;
 }
 
 /**
- * The connection of two regions' networks. Both belong to one account, so that the request accepts itself.
- * Resources: a peering connection; no custom resource. The other VPC's id is read from the other region's stack when this one is deployed.
+ * Peers two regions' VPCs. Both are in one account, so the request is accepted automatically. The peer's VPC ID is read
+ * from its stack at deploy time.
+ * Resources: a peering connection. No custom resource is needed.
  */
 export function connectRegions(scope: Construct, id: string, { here, there }: { here: Side; there: Side }) {
   return new CfnVPCPeeringConnection(scope, id, {
@@ -51,8 +53,8 @@ export interface PeerRoutesProps {
 }
 
 /**
- * This side's routes to another region.
- * Resources: a route in each route table of a kind of subnet here, for each kind of subnet there that it speaks to.
+ * The routes from one region to a peer.
+ * Resources: a route in each local route table for each remote subnet kind that it communicates with.
  */
 export class PeerRoutes extends Construct {
   constructor(scope: Construct, id: string, { here, there, connectionId }: PeerRoutesProps) {
@@ -70,7 +72,7 @@ export class PeerRoutes extends Construct {
   }
 }
 
-/** Routes from here, as pairs of kinds: to what this side lacks, and back to callers that lack what this side has. */
+/** Returns the [local, remote] subnet kinds that need a route, for outgoing requests and for return traffic. */
 function spokenTo(here: Side, there: Side): (readonly [SubnetKind, SubnetKind])[] {
   return PAIRS.flatMap(([client, server]): (readonly [SubnetKind, SubnetKind])[] => {
     if (client === server)

@@ -1,4 +1,4 @@
-/** Reserves addresses that templates and configurations name, so that AWS assigns them to no other machine. */
+/** Reserves the fixed IP addresses in a region's subnets. */
 
 import { CfnSubnetCidrReservation } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
@@ -7,7 +7,7 @@ import type { Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import type { RegionNetwork } from './region-network.ts';
 
-/** Kinds of subnets with balancers at fixed addresses. */
+/** The subnet kinds that have load balancers with fixed addresses. */
 const WITH_BALANCERS: readonly SubnetKind[] = ['ring', 'logRouter', 'generator'];
 
 export interface PoolReservationsProps {
@@ -16,15 +16,15 @@ export interface PoolReservationsProps {
 }
 
 /**
- * Keeps a subnet's fixed addresses out of the pool from which AWS assigns addresses to machines.
- * Resources: a reservation for the ring nodes and for the balancers of each such subnet.
+ * Prevents AWS from assigning fixed addresses to other instances.
+ * Resources: subnet CIDR reservations for load balancers and Cassandra nodes.
  */
 export class PoolReservations extends Construct {
   constructor(scope: Construct, id: string, { network, region }: PoolReservationsProps) {
     super(scope, id);
     acknowledge(this, {
       'CloudFormation-Validate::F3006':
-        "The CDK's list of resource types is older than these reservations in some regions; CloudFormation's own schemas have them in all.",
+        "The CDK's list of resource types is outdated for some regions. CloudFormation's schemas have this type in all of them.",
     });
     for (const kind of WITH_BALANCERS.filter((one) => network.hasSubnets(one))) {
       const ofKind = new Construct(this, kind);

@@ -1,9 +1,9 @@
-/** DNS records of machines and balancers. */
+/** Route 53 records for instances and load balancers. */
 
 import { CfnRecordSet } from 'aws-cdk-lib/aws-route53';
 import type { Construct } from 'constructs';
 
-/** How long callers may cache an answer. */
+/** Record TTLs. */
 const SECONDS = {
   /** For names whose target may change with a deploy. */
   aWhile: '60',
@@ -12,19 +12,19 @@ const SECONDS = {
 } as const;
 
 interface RecordOptions {
-  /** Of the zone that has the name. */
+  /** The hosted zone ID. */
   readonly zoneId: string;
   readonly name: string;
 }
 
 interface AddressRecordOptions extends RecordOptions {
-  /** Literal addresses, or one name that AWS gave. */
+  /** IP addresses for an A record, or a domain name for a CNAME. */
   readonly to: { readonly addresses: readonly string[] } | { readonly name: string };
-  /** How long the target stays the same. */
+  /** How long the target stays the same, which determines the TTL. */
   readonly holdsFor: keyof typeof SECONDS;
 }
 
-/** Adds a name of ours for addresses, or for a name that AWS chose. */
+/** Adds an A or CNAME record. */
 export function addRecord(
   scope: Construct,
   id: string,
@@ -41,11 +41,11 @@ export function addRecord(
 }
 
 interface BalancerRecordOptions extends RecordOptions {
-  /** Its own name, and the zone of AWS's in which that stands. */
+  /** The load balancer's DNS name and canonical hosted zone ID. */
   readonly balancer: { readonly dnsName: string; readonly hostedZoneId: string };
 }
 
-/** Adds a name of ours for a balancer, which resolves whether or not a target is healthy. */
+/** Adds an alias record for a load balancer. It resolves even if no target is healthy. */
 export function addBalancerRecord(
   scope: Construct,
   id: string,

@@ -1,4 +1,4 @@
-/** The endpoints of a region, by the table that names who needs them. */
+/** Creates a region's VPC endpoints from the table in `endpoints.ts`. */
 
 import { CfnVPCEndpoint } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
@@ -13,18 +13,18 @@ export interface RegionEndpointsProps {
   readonly environment: Environment;
   readonly region: Region;
   readonly network: RegionNetwork;
-  /** Zones that have the endpoints. Machines of other zones use those of another zone. */
+  /** Whether to place interface endpoints in all zones, or in one zone that the others share. */
   readonly zones: 'one' | 'all';
 }
 
-/** Subnets of the machines that put objects into S3. */
+/** The subnet kinds whose instances write to S3. */
 const S3_KINDS: readonly SubnetKind[] = ['logRouter'];
 
 /**
- * How the machines of a region reach AWS without the internet.
- * Resources: an interface endpoint for each such row of the table, one security group for them all; a gateway endpoint for S3
- * where there is a log archive.
- * Failure behaviour: with one zone, a lost zone keeps machines elsewhere from reading their secrets when they start; those that run go on.
+ * Gives a region's instances private access to AWS APIs.
+ * Resources: the interface endpoints, a shared security group, and an S3 gateway endpoint if there is a log archive.
+ * Failure behavior: if the endpoints are in one zone and it fails, new instances in all zones cannot read their
+ * secrets. Running instances keep working.
  */
 export class RegionEndpoints extends Construct {
   readonly securityGroup: SecurityGroup;

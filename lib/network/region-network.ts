@@ -1,4 +1,4 @@
-/** The network of one region: subnets by kind and zone, their routes to the internet, and the private zone of names. */
+/** A region's VPC, subnets, internet routes and private hosted zone. */
 
 import {
   CfnEIP,
@@ -28,9 +28,9 @@ interface NatGateway {
   readonly address: string;
 }
 
-/** A route table of a kind of subnets. */
+/** A route table for one subnet kind. */
 interface RouteTable {
-  /** Ends the ids of its routes: empty, or its zone's slot. */
+  /** The suffix for its routes' construct IDs: the zone slot, or empty if all zones share the table. */
   readonly suffix: string;
   readonly routeTableId: string;
   /** The zones whose subnets use it. */
@@ -45,16 +45,15 @@ export interface RegionNetworkProps {
 }
 
 /**
- * The network of a region.
- * Resources: a VPC; a subnet for each kind and zone; a route table for each kind, and for each of its zones where it calls out; an internet
- * gateway where a kind reaches the internet; NAT gateways with their addresses where a kind calls out; a private zone where machines call
- * each other.
- * Failure behaviour: a zone's subnets fall with it. With one NAT gateway the region's calls out fall with that gateway's zone: pushes and
- * mails wait, nothing else does.
+ * A region's network.
+ * Resources: a VPC; a subnet per kind and zone; a route table per kind, or per kind and zone if it uses NAT; an
+ * internet gateway and NAT gateways if needed; a private hosted zone unless the environment is a single instance.
+ * Failure behavior: with a single NAT gateway, an outage of its zone stops the region's outbound traffic, which delays
+ * push notifications and email.
  */
 export class RegionNetwork extends Construct {
   readonly vpcId: string;
-  /** The region's NAT gateways, and the addresses from which machines behind them are seen. */
+  /** The region's NAT gateways and their public IP addresses. */
   readonly natGateways: readonly NatGateway[];
   private readonly zoneId: string | undefined;
   private readonly subnets = new Map<string, string>();
@@ -77,7 +76,7 @@ export class RegionNetwork extends Construct {
     for (const kind of this.kinds.keys()) this.addSubnets(kind);
     acknowledge(this, {
       'CloudFormation-Validate::W3010':
-        'A volume, a ring node and its rack belong to one zone for life, so zones stand in the plan.',
+        'Volumes, Cassandra nodes and racks cannot change zones, so zones are fixed in the configuration.',
     });
     const attachment = this.addInternet(kindsWith(this.kinds, 'internet'));
     this.natGateways =
@@ -85,7 +84,7 @@ export class RegionNetwork extends Construct {
     this.zoneId = 'twoRegions' in environment.shape ? this.addPrivateZone(environment) : undefined;
   }
 
-  /** The DNS zone of private names. @throws RangeError for a network of one machine, which needs none. */
+  /** The ID of the private hosted zone. @throws RangeError for a single-instance environment, which has none. */
   get privateZoneId(): string {
     if (this.zoneId === undefined) throw new RangeError(`the network of ${this.region.name} has no private zone`);
     return this.zoneId;
@@ -107,7 +106,9 @@ export class RegionNetwork extends Construct {
     return subnetId;
   }
 
-  /** The route tables of a kind: one, or one a zone where the kind calls out, since each zone may have its own way. */
+  /**
+   * Returns a kind's route tables. Kinds that use NAT have one per zone, because each zone may have a separate gateway.
+   */
   routeTablesOf(kind: SubnetKind): readonly RouteTable[] {
     return this.routeTables.get(kind) ?? [];
   }
@@ -125,7 +126,7 @@ export class RegionNetwork extends Construct {
         vpcId: this.vpcId,
         availabilityZone: zone.name,
         cidrBlock: subnetCidr(this.region.cidr, { kind, slot: zone.slot }),
-        // Image Builder assigns its machine no public address itself.
+        // Image Builder does not assign a public address to its build instance.
         mapPublicIpOnLaunch: kind === 'imageBuilder',
         tags: [{ key: 'Name', value: `${kind} ${zone.id}` }],
       });
@@ -161,7 +162,7 @@ export class RegionNetwork extends Construct {
     }).attrId;
   }
 
-  /** Returns the attachment of the internet gateway; undefined where no kind reaches the internet. */
+  /** Adds the internet gateway and its routes. Returns the gateway attachment, or undefined if no subnet is public. */
   private addInternet(kinds: readonly SubnetKind[]): CfnVPCGatewayAttachment | undefined {
     if (kinds.length === 0) return undefined;
     const gateway = new CfnInternetGateway(this, 'InternetGateway');
@@ -198,7 +199,7 @@ export class RegionNetwork extends Construct {
         allocationId: address.attrAllocationId,
         tags,
       });
-      // Public addresses need the gateway: they are made after it, and released before it is detached.
+      // Public addresses must be created after the internet gateway is attached, and released before it is detached.
       address.addResourceDependency(attachment);
       gateway.addResourceDependency(attachment);
       return {

@@ -1,16 +1,16 @@
-/** Security groups that let nothing in or out but what a named flow allows. */
+/** Security groups that deny all traffic except explicitly allowed flows. */
 
 import { CfnSecurityGroup, CfnSecurityGroupEgress, CfnSecurityGroupIngress } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
 import { acknowledge } from '../acknowledge.ts';
 
-/** One end of a flow: a group of ours, addresses, or a list of addresses that AWS keeps. */
+/** One end of a flow: a security group, a CIDR range or an AWS-managed prefix list. */
 export type Peer = SecurityGroup | { readonly cidr: string } | { readonly prefixList: string };
 
-/** Anybody on the internet. */
+/** Any IPv4 address. */
 export const INTERNET: Peer = { cidr: '0.0.0.0/0' };
 
-/** Without a rule of its own a group lets everything out; this one matches no packet. */
+/** A group without egress rules allows all outbound traffic. This rule prevents that and matches no packet. */
 const NOTHING_OUT = {
   ipProtocol: 'icmp',
   fromPort: 252,
@@ -21,13 +21,13 @@ const NOTHING_OUT = {
 
 export interface SecurityGroupProps {
   readonly vpcId: string;
-  /** What is in the group, for example `keysigner machines`. A change replaces the group. */
+  /** The group's description and Name tag. Changing it replaces the group. */
   readonly name: string;
 }
 
 /**
  * The security group of one role in a region.
- * Resources: one security group, without rules: `allow` adds them where the flow is known.
+ * Resources: a security group that allows nothing. Use `allow` to add rules.
  */
 export class SecurityGroup extends Construct {
   readonly groupId: string;
@@ -49,14 +49,13 @@ interface Flow {
   readonly to: Peer;
   /** TCP */
   readonly port: number;
-  /** Who connects to whom and why, for reviewers. */
+  /** The rule's description. */
   readonly why: string;
 }
 
 /**
- * Lets one flow of TCP through, on the groups at both ends. The rules live in the scope that knows of the flow, so that a stack that is
- * taken away takes its rules along.
- * Resources: an egress rule on a group that sends, an ingress rule on a group that receives.
+ * Allows a TCP flow at both ends. The rules are created in `scope`, so they are deleted with the stack that needs them.
+ * Resources: an egress rule on the source group and an ingress rule on the destination group.
  */
 export function allow(scope: Construct, id: string, { from, to, port, why }: Flow): void {
   const flow = new Construct(scope, id);
@@ -67,7 +66,7 @@ export function allow(scope: Construct, id: string, { from, to, port, why }: Flo
   if (to instanceof SecurityGroup) {
     const ingress = new CfnSecurityGroupIngress(flow, 'In', { groupId: to.groupId, ...rule, ...source(from) });
     if (from === INTERNET)
-      acknowledge(ingress, { 'AwsSolutions-EC23': 'The clients of a public service are anywhere.' });
+      acknowledge(ingress, { 'AwsSolutions-EC23': 'A public service must accept clients from any address.' });
   }
 }
 

@@ -1,10 +1,10 @@
-/** Which kinds of subnets a region has, and what each of them can reach. */
+/** Determines a region's subnet kinds and their internet access. */
 
 import { hasGenerators, isPrimary, isWitness } from '../../regions/derived.ts';
 import { type SubnetKind, subnetsCidr } from '../../regions/network-plan.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 
-/** `internet`: has public addresses. `nat`: can call out. `none`: no route to the internet at all. */
+/** `internet`: a public subnet. `nat`: outbound access only. `none`: an isolated subnet. */
 export type Reach = 'internet' | 'nat' | 'none';
 
 const REACHES: Readonly<Record<SubnetKind, Reach>> = {
@@ -33,7 +33,7 @@ const SERVING: readonly SubnetKind[] = [
   'endpoint',
 ];
 
-/** The kinds of subnets of a region, each with its reach. */
+/** Maps each of a region's subnet kinds to its internet access. */
 export function subnetKinds(environment: Environment, region: Region): ReadonlyMap<SubnetKind, Reach> {
   const kinds: readonly SubnetKind[] = [
     ...('oneMachine' in environment.shape ? (['box'] as const) : kindsOfTwoRegions(environment, region)),
@@ -42,14 +42,14 @@ export function subnetKinds(environment: Environment, region: Region): ReadonlyM
   return new Map(kinds.map((kind) => [kind, REACHES[kind]]));
 }
 
-/** A witness has only a ring node. */
+/** The witness region has only a Cassandra node and its endpoints. */
 function kindsOfTwoRegions(environment: Environment, region: Region): readonly SubnetKind[] {
   if (isWitness(environment, region)) return ['ring', 'endpoint'];
   if (!isPrimary(environment, region)) return SERVING;
   return [...SERVING, 'search', ...(hasGenerators(environment) ? (['generator'] as const) : [])];
 }
 
-/** All subnets of a kind at once: routes and rules between regions name them so. */
+/** The CIDR range that covers all subnets of a kind, for cross-region routes and rules. */
 export function kindCidr(region: Region, kind: SubnetKind): string {
   return subnetsCidr(region.cidr, kind);
 }

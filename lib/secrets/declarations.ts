@@ -1,10 +1,13 @@
-/** Which secrets an environment has, as data: the templates declare them, and `picl-idp keys init` gives them their first values. */
+/**
+ * The list of an environment's secrets. Templates create them empty, and `picl-idp keys init` sets their initial
+ * values.
+ */
 
 import { hasGenerators, idpKeysInKms, servingRegions } from '../../regions/derived.ts';
 import type { Environment, RingNode } from '../../regions/schema.ts';
 import type { SecretName } from '../names.ts';
 
-/** What is in a secret: `keys init` makes each kind its own way. */
+/** The type of a secret's value, which determines how `keys init` generates it. */
 export type SecretKind =
   | 'key-set'
   | 'sealing-keyring'
@@ -23,12 +26,12 @@ interface Declaration {
   readonly name: SecretName;
   readonly kind: SecretKind;
   readonly holds: string;
-  /** The ring node whose certificates it holds. */
+  /** The Cassandra node whose certificates the secret holds. */
   readonly ringNode?: RingNode;
 }
 
 export interface SecretDeclaration extends Declaration {
-  /** Regions to which AWS copies it from the primary one. */
+  /** The regions to which Secrets Manager replicates the secret. */
   readonly replicaRegions: readonly string[];
 }
 
@@ -83,7 +86,7 @@ const OF_SERVICES: readonly Declaration[] = [
   },
 ];
 
-/** By which log routers and those who send them lines know each other. */
+/** The CA and server certificate for mutual TLS between log agents and log routers. */
 const OF_LOG_ROUTERS: readonly Declaration[] = [
   {
     id: 'LogAuthority',
@@ -138,12 +141,15 @@ const AUTHORITIES: readonly Declaration[] = [
 
 const ROLES = { Operator: 'operator', Dbwriter: 'dbwriter', Webhead: 'webhead', Tokenserver: 'tokenserver' } as const;
 
-/** Every secret of an environment, in the order in which they are declared; none where it is one machine, which makes its own. */
+/**
+ * Returns an environment's secrets in declaration order. A single-instance environment has none: it generates them
+ * locally.
+ */
 export function secretDeclarations(environment: Environment): readonly SecretDeclaration[] {
   if ('oneMachine' in environment.shape) return [];
   const [, ...replicas] = environment.regions.map(({ name }) => name);
   const [, ...servingReplicas] = servingRegions(environment).map(({ name }) => name);
-  // A witness has ring nodes and nothing else: it gets no secret of a service, but sends lines.
+  // The witness region gets only the Cassandra node and log agent secrets.
   return [
     ...[...ofServices(environment), ...OF_LOG_ROUTERS, ...AUTHORITIES, ...roles()].map((one) => ({
       ...one,
@@ -153,7 +159,7 @@ export function secretDeclarations(environment: Environment): readonly SecretDec
   ];
 }
 
-/** Secrets of the services. The key that signs certificates is in none where it is in KMS. */
+/** The services' secrets. `idp-key-set` is omitted if the certificate signing keys are in KMS. */
 function ofServices(environment: Environment): readonly Declaration[] {
   const inKms = idpKeysInKms(environment).length > 0;
   const ofGenerators = hasGenerators(environment) ? OF_GENERATORS : [];
@@ -169,7 +175,7 @@ function roles(): readonly Declaration[] {
   }));
 }
 
-/** One for each ring node: its certificates name its address. */
+/** Each Cassandra node has a separate secret, because its certificates contain its IP address. */
 function ofRingNodes({ regions }: Environment): readonly Declaration[] {
   return regions.flatMap(({ ringNodes }) =>
     ringNodes.map((ringNode) => ({

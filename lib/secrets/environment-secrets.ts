@@ -1,4 +1,7 @@
-/** The secrets of an environment, as declarations: what they hold is made by `picl-idp keys init`, never by a template. */
+/**
+ * Creates an environment's secrets without values. `picl-idp keys init` generates the values; templates never contain
+ * them.
+ */
 
 import { CfnSecret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
@@ -14,9 +17,10 @@ export interface EnvironmentSecretsProps {
 }
 
 /**
- * Every secret of an environment of two regions, declared once in its primary region and replicated to the others by AWS.
- * Resources: a secret without a value for each; retained where data is kept. None for the key that signs certificates where it lies in KMS.
- * Failure behaviour: each region reads its own replica, also while the primary region is down; changes of secrets wait for that region.
+ * The secrets of a `twoRegions` environment, created in the primary region and replicated to the others.
+ * Resources: an empty secret per declaration, retained if `keepsData` is set.
+ * Failure behavior: each region reads its local replica. While the primary region is down, secrets can be read but not
+ * changed.
  */
 export class EnvironmentSecrets extends Construct {
   constructor(scope: Construct, id: string, { environment }: EnvironmentSecretsProps) {
@@ -38,7 +42,8 @@ export class EnvironmentSecrets extends Construct {
       }),
     });
     acknowledge(secret, {
-      'AwsSolutions-SMG4': 'Operators rotate by commands that keep two values live; a schedule would need a Lambda.',
+      'AwsSolutions-SMG4':
+        'Operator commands rotate secrets with two values valid at once. Scheduled rotation would need a Lambda function.',
     });
     retainWith(environment, secret);
   }

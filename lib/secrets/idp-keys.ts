@@ -1,4 +1,4 @@
-/** The keys that sign certificates, where an environment has them in AWS KMS. */
+/** KMS keys for signing certificates, for environments that set `idpKeysInKms`. */
 
 import { ReferenceStrength, Stack } from 'aws-cdk-lib';
 import { CfnAlias, CfnKey, CfnReplicaKey } from 'aws-cdk-lib/aws-kms';
@@ -14,18 +14,18 @@ export interface IdpKeysProps {
 }
 
 /**
- * The keys that sign certificates, in the primary region of an environment that has them in KMS. Nobody ever reads one, and of our roles,
- * keysigners alone may sign.
- * Resources: for each key a multi-Region key of KMS (RSA, 2048 bits), retained where data is kept, and its alias; nothing where keysigners
- * hold the key in memory.
- * AWS rotates no key of this kind. An operator replaces one key by another through edits of `idpKeysInKms`, each of them deployed to
- * both regions before the next:
- * 1. The next key is added to `keys`, and to `published` behind the one that signs: it is there, and relying services learn of it.
- * 2. A day later it is put first in `published`: it signs. The one before stays published, for its certificates live on for a day.
- * 3. Two days later the one before is taken from `published`, and whenever nobody wants to go back, from `keys`. Where data is kept the key
- *    itself is left in the account, until somebody schedules its deletion there.
- * Failure behaviour: each region signs with its own copy, also while the other region is away. While KMS is away no certificate is signed;
- * existing ones are valid until they expire. Deleting a key invalidates all certificates that it signed.
+ * The certificate signing keys in the primary region. They cannot be exported, and keysigners are the only instances
+ * that can sign.
+ * Resources: a multi-Region RSA-2048 key and an alias per configured key. Keys are retained if `keepsData` is set.
+ * Failure behavior: each region signs with its local copy, even if the other region is down. During a KMS outage no
+ * certificates are issued, and existing ones stay valid. Deleting a key invalidates all certificates that it signed.
+ *
+ * KMS does not rotate asymmetric keys. To rotate one, edit `idpKeysInKms` and deploy each step to both regions:
+ * 1. Add the new key to `keys` and to the end of `published`, so that relying services can fetch it.
+ * 2. A day later, move it to the front of `published` to sign with it. Keep the old key published, because its
+ *    certificates are valid for another day.
+ * 3. Two days later, remove the old key from `published`. Remove it from `keys` once no rollback is needed.
+ *    With `keepsData`, the key stays in the account until you schedule its deletion.
  */
 export class IdpKeys extends Construct {
   private readonly arns = new Map<string, string>();
@@ -47,7 +47,7 @@ export class IdpKeys extends Construct {
     }
   }
 
-  /** @throws RangeError where the environment has no such key. */
+  /** @throws RangeError if the environment has no such key. */
   arnOf(name: string): string {
     const arn = this.arns.get(name);
     if (arn === undefined) throw new RangeError(`key ${name}: got none, allowed: ${[...this.arns.keys()].join(', ')}`);
@@ -61,10 +61,9 @@ export interface IdpKeyReplicasProps extends IdpKeysProps {
 }
 
 /**
- * The same keys in another region that serves: AWS copies them there, and nobody can read them.
- * Resources: a replica of each key, retained where data is kept, and its alias. The key's ARN is read from the primary region's stack when
- * this one is deployed.
- * Failure behaviour: a replica signs without the primary region. A change of the keys waits for it.
+ * Replicas of the signing keys in another serving region. The primary key's ARN is read from its stack at deploy time.
+ * Resources: a replica key and an alias per key. Replicas are retained if `keepsData` is set.
+ * Failure behavior: while the primary region is down, replicas can sign, but the set of keys cannot change.
  */
 export class IdpKeyReplicas extends Construct {
   constructor(scope: Construct, id: string, { environment, keys }: IdpKeyReplicasProps) {

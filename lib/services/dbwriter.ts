@@ -1,4 +1,7 @@
-/** Dbwriters: every write is a command of theirs, and they alone open what is sealed and send mail. */
+/**
+ * The cluster plan for dbwriters, the only service that writes to the database, decrypts stored secrets and sends
+ * email.
+ */
 
 import { readDbwriterConfig } from '../../app/dbwriter/config.ts';
 import { hasGenerators, twoRegionsOf } from '../../regions/derived.ts';
@@ -25,7 +28,7 @@ const MINUTE_MS = 60_000;
 
 /**
  * @param generatorAddresses the load generators' public addresses, which are exempt from the per-address rate limits.
- * @throws ConfigError that names each setting that a dbwriter would refuse.
+ * @throws ConfigError that lists every invalid dbwriter setting.
  */
 export function dbwriterPlan(
   environment: Environment,
@@ -71,7 +74,7 @@ export function dbwriterPlan(
     sessions: true,
     exposure: 'internal',
     domainNames: [name],
-    // A group of fixed size would always be in the alarm for a cluster at its maximum.
+    // A fixed-size group would keep the maximum-size alarm firing.
     scalesWithLoad: machinesMax > machinesMin,
   };
 }

@@ -1,4 +1,7 @@
-/** Keysigners: they alone sign certificates and access tokens. Of AWS they reach their secrets, and KMS where that has a key. */
+/**
+ * The cluster plan for keysigners, which sign certificates and access tokens. They can access only their secrets and,
+ * if configured, KMS.
+ */
 
 import { readKeysignerConfig } from '../../app/keysigner/config.ts';
 import { idpKeysInKms, twoRegionsOf } from '../../regions/derived.ts';
@@ -10,7 +13,7 @@ import { listenSettings } from './machine-settings.ts';
 import { readsSecrets } from './reads-secrets.ts';
 import { signsInKms } from './signs-in-kms.ts';
 
-/** @throws ConfigError that names each setting that a keysigner would refuse. */
+/** @throws ConfigError that lists every invalid keysigner setting. */
 export function keysignerPlan(environment: Environment, region: Region): ClusterPlan {
   const name = internalName(environment, 'keysigner');
   const settings = checkedSettings(readKeysignerConfig, {
@@ -33,7 +36,7 @@ export function keysignerPlan(environment: Environment, region: Region): Cluster
     subnets: 'keysigner',
     settings,
     statements: [readsSecrets(environment, region, secrets), ...signsInKms(environment, region)],
-    // Who can open a session on this machine can carry the key away.
+    // An SSM session would expose the signing key.
     sessions: false,
     exposure: 'internal',
     domainNames: [name],
@@ -41,7 +44,7 @@ export function keysignerPlan(environment: Environment, region: Region): Cluster
   };
 }
 
-/** Where a keysigner finds the key of certificates. */
+/** The settings that locate the certificate signing key, in Secrets Manager or KMS. */
 function keySettings(environment: Environment, region: Region): Record<string, string> {
   const { idpKeysInKms: kms } = twoRegionsOf(environment);
   if (kms === undefined) return { KEYSIGNER_KEY_SET_SECRET: secretReference(environment, 'idp-key-set') };

@@ -6,7 +6,7 @@ import type { Settings } from '../machine/user-data.ts';
 import { secretReference } from '../names.ts';
 import { CQL_PORT, MACHINES_PORT } from '../ports.ts';
 
-/** Where a service listens, and the certificate that its machine made at boot. */
+/** A service's listen address and the TLS certificate that its instance generates at boot. */
 export function listenSettings(role: string): Record<string, string | number> {
   return {
     [`${role}_LISTEN_HOST`]: '0.0.0.0',
@@ -16,7 +16,7 @@ export function listenSettings(role: string): Record<string, string | number> {
   };
 }
 
-/** The clients of OAuth that an operator added, as the setting that has them; none where there are none. */
+/** The environment's extra OAuth clients as a setting, or nothing if there are none. */
 export function clientSettings(setting: string, { oauthClients }: Environment): Record<string, string> {
   return oauthClients === undefined ? {} : { [setting]: JSON.stringify(oauthClients) };
 }
@@ -45,7 +45,7 @@ const LOGINS = {
   TOKENSERVER: 'ring-role/tokenserver',
 } as const;
 
-/** How a role finds the ring nodes of its region, with the rights of its own login. */
+/** The settings with which a service connects to its region's Cassandra nodes under its own Cassandra role. */
 export function ringSettings(
   role: 'WEBHEAD' | 'DBWRITER' | 'TOKENSERVER',
   environment: Environment,
@@ -53,7 +53,7 @@ export function ringSettings(
 ): Record<string, string | number> {
   return {
     [`${role}_STORE`]: 'cassandra',
-    // The driver connects to every node itself: a balancer between them would hide which node answers.
+    // The driver must connect to each node directly. A load balancer would hide which node responds.
     [`${role}_CASSANDRA_CONTACT_POINTS`]: region.ringNodes.map(({ address }) => address).join(','),
     [`${role}_CASSANDRA_PORT`]: CQL_PORT,
     [`${role}_CASSANDRA_DATA_CENTRE`]: region.name,

@@ -1,4 +1,4 @@
-/** The machine that receives all mails of a load test, beside the generators, once for all regions. */
+/** The mail sink, a single instance that receives the email of all regions during a load test. */
 
 import { Construct } from 'constructs';
 import { readMailSinkConfig } from '../../app/mail/sink/config.ts';
@@ -22,7 +22,9 @@ const SETTINGS = {
   MAIL_SINK_SMTP_PORT: SMTP_PORT,
 };
 
-/** The sink's balancer in the primary region's first zone: an address that the dbwriters of every region can reach. */
+/**
+ * The IP address of the sink's load balancer in the primary region's first zone. Dbwriters in all regions can reach it.
+ */
 export function mailSinkAddress(environment: Environment): string {
   const {
     name,
@@ -43,12 +45,11 @@ export interface MailSinkProps {
 }
 
 /**
- * The mail sink: it accepts any mail, forwards none, and shows them to the generators.
- * Resources: a TCP balancer with its name, an Auto Scaling group of one with its launch template, an IAM role, a security group, the rules
- * for the dbwriters of all regions.
- * It keeps mails in memory only, so removing it loses no more than those.
- * Failure behaviour: a sink that does not answer is replaced, in any zone, and starts empty; until then no mail arrives. Dbwriters call it by
- * its address in the first zone: with that zone lost, none arrives either.
+ * Accepts all email, keeps it in memory and serves it to the load generators. It forwards nothing.
+ * Resources: a `TcpBalancer`, a single-instance Auto Scaling group with a launch template, an IAM role, a security
+ * group, and rules for the dbwriters of all regions.
+ * Failure behavior: an unhealthy sink is replaced in any zone and starts empty. No email arrives in the meantime.
+ * Dbwriters use the load balancer's address in the first zone, so an outage of that zone also stops delivery.
  */
 export class MailSink extends Construct {
   readonly machines: SecurityGroup;
@@ -106,9 +107,9 @@ export class MailSink extends Construct {
       machinesMin: 1,
       machinesMax: 1,
       targetGroupArns,
-      // Two sinks would each have half of the mails.
+      // Two sinks would each receive only half of the email.
       updatePolicy: oldMachineFirst(),
     });
-    acknowledge(group, { 'AwsSolutions-AS3': 'A load test that misses its mails says so in its report.' });
+    acknowledge(group, { 'AwsSolutions-AS3': 'The load test report shows any missing email.' });
   }
 }

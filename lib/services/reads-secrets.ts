@@ -1,4 +1,4 @@
-/** The right to read secrets by name. */
+/** The IAM statement that grants read access to named secrets. */
 
 import type { Environment, Region } from '../../regions/schema.ts';
 import { allowed, type PolicyStatement } from '../machine/policy.ts';

@@ -1,11 +1,11 @@
-/** Permissions to send mail from the operator's domain, and to read notices of bounces and complaints. */
+/** Permissions and settings for sending email through SES and reading bounce and complaint notifications. */
 
 import type { Environment, Region } from '../../regions/schema.ts';
 import { allowed, type PolicyStatement } from '../machine/policy.ts';
 import type { Settings } from '../machine/user-data.ts';
 import { bounceQueueName, queueArn } from '../names.ts';
 
-/** None where mails end in a sink. */
+/** Returns no statements if the environment uses the mail sink. */
 export function sendsMail(environment: Environment, region: Region): readonly PolicyStatement[] {
   const { name, account, publicZone, mail } = environment;
   if (mail.via === 'sink') return [];
@@ -27,7 +27,10 @@ export function reusesIdentity({ mail }: Environment, region: Region): boolean {
   return mail.via === 'ses' && (mail.reuseIdentityIn ?? []).includes(region.name);
 }
 
-/** Our configuration set is not the default of a reused identity, so each mail must name it. Otherwise bounces would never reach us. */
+/**
+ * A reused identity has a different default configuration set, so each email must name this environment's. Otherwise
+ * its bounces would not reach the queue.
+ */
 export function configurationSetSettings(setting: string, environment: Environment, region: Region): Settings {
   return reusesIdentity(environment, region) ? { [setting]: environment.name } : {};
 }

@@ -1,4 +1,4 @@
-/** The right to sign certificates with the keys in KMS. */
+/** IAM statements for signing certificates with KMS keys. */
 
 import { idpKeysInKms } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
@@ -6,8 +6,8 @@ import { allowed, type PolicyStatement } from '../machine/policy.ts';
 import { idpKeyAlias } from '../names.ts';
 
 /**
- * For all existing keys, also those that no longer or not yet sign: machines of the previous release use theirs until they are
- * replaced. KMS takes up to five minutes, as far as we recall, to apply a new alias.
+ * Grants access to all configured keys, including inactive ones, because old instances use their key until they are
+ * replaced. A new alias can take five minutes to affect authorization (not verified on AWS).
  */
 export function signsInKms(environment: Environment, region: Region): readonly PolicyStatement[] {
   const aliases = idpKeysInKms(environment).map((name) => idpKeyAlias(environment, name));
@@ -23,16 +23,16 @@ export function signsInKms(environment: Environment, region: Region): readonly P
   ];
 }
 
-/** Findings of the rule pack about that permission, and why they are accepted. */
+/** The accepted cdk-nag findings for `signsInKms`. */
 export function findingsOfSigning(environment: Environment, region: Region): Readonly<Record<string, string>> {
   if (idpKeysInKms(environment).length === 0) return {};
   return {
     [`AwsSolutions-IAM5[Resource::${anyKeyArn(environment, region)}]`]:
-      'AWS names a key as it is made; a condition on its alias says which one is meant.',
+      'AWS generates the key ID, so a condition restricts access by alias.',
   };
 }
 
-/** Ids of multi-Region keys, and no others, begin so. */
+/** Only multi-Region key IDs start with `mrk-`. */
 function anyKeyArn({ account }: Environment, { name }: Region): string {
   return `arn:aws:kms:${name}:${account}:key/mrk-*`;
 }

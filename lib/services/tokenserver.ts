@@ -1,4 +1,7 @@
-/** Token servers: they know which storage node has a user's data, and sign tokens for it. They read the store and write through dbwriters only. */
+/**
+ * The cluster plan for token servers, which assign users to storage nodes and sign tokens. They read Cassandra directly
+ * and write through dbwriters.
+ */
 
 import { readTokenserverConfig } from '../../app/tokenserver/config.ts';
 import { instanceTypeFacts } from '../../regions/aws-facts.ts';
@@ -21,7 +24,7 @@ import {
 import { listenSettings, ringSettings } from './machine-settings.ts';
 import { readsSecrets } from './reads-secrets.ts';
 
-/** @throws ConfigError that names each setting that a token server would refuse. */
+/** @throws ConfigError that lists every invalid token server setting. */
 export function tokenserverPlan(environment: Environment, region: Region): ClusterPlan {
   const { vcpus: processors } = instanceTypeFacts(twoRegionsOf(environment).clusters.tokenserver.instanceType);
   const isLoadTest = hasGenerators(environment);

@@ -1,4 +1,7 @@
-/** Webheads: the public face of the accounts service. They read the store and write through dbwriters only. */
+/**
+ * The cluster plan for webheads, which serve the public accounts API. They read Cassandra directly and write through
+ * dbwriters.
+ */
 
 import { readWebheadConfig } from '../../app/webhead/config.ts';
 import { instanceTypeFacts } from '../../regions/aws-facts.ts';
@@ -18,7 +21,7 @@ import { readsSecrets } from './reads-secrets.ts';
 
 /**
  * @param generatorAddresses the load generators' public addresses, which are exempt from the per-address rate limits.
- * @throws ConfigError that names each setting that a webhead would refuse.
+ * @throws ConfigError that lists every invalid webhead setting.
  */
 export function webheadPlan(
   environment: Environment,
@@ -42,7 +45,7 @@ export function webheadPlan(
     WEBHEAD_KEYSIGNER_URL: `https://${internalName(environment, 'keysigner')}`,
     WEBHEAD_KEYSIGNER_SECRET: secretReference(environment, 'webhead-keysigner'),
     WEBHEAD_STRETCHER_THREADS: processors,
-    // One balancer is in front, and adds one address.
+    // The load balancer appends one address to X-Forwarded-For.
     WEBHEAD_CLIENT_ADDRESS_DEPTH: 1,
     WEBHEAD_REDIRECT_DOMAIN: environment.publicZone.name,
   });

@@ -1,4 +1,4 @@
-/** The whole stack of an environment of one machine. */
+/** The only stack of a single-instance environment. */
 
 import type { Construct } from 'constructs';
 import type { OneMachine } from '../../regions/schema.ts';

@@ -1,4 +1,4 @@
-/** The data of one region: its ring nodes, their volumes, their backups and its journal. */
+/** The stack with a region's Cassandra nodes, volumes, backups and journal. */
 
 import type { Construct } from 'constructs';
 import { isWitness, primaryRegion } from '../../regions/derived.ts';
@@ -21,7 +21,7 @@ export interface DataStackProps extends RegionStackProps {
   /** Undefined for a witness, whose node sends its log lines to the primary region. */
   readonly logsStack: LogsStack | undefined;
   readonly images: ImageSources;
-  /** Keys of the primary region that sign certificates here as well. @default - none */
+  /** The primary region's certificate signing keys, to replicate to this region. @default - none */
   readonly idpKeys?: IdpKeys;
 }
 
@@ -47,7 +47,9 @@ export class DataStack extends RegionStack {
   }
 }
 
-/** Gives the balancer of the primary region's log routers, at its literal addresses, their name in this region's private zone. */
+/**
+ * Points this region's private `logs` record at the fixed addresses of the primary region's log router load balancer.
+ */
 function addRemoteRouters(
   scope: Construct,
   { environment, network }: { readonly environment: Environment; readonly network: RegionNetwork },

@@ -1,4 +1,4 @@
-/** The internet-facing parts of one region: public names, the firewall, mail. */
+/** The stack with a region's public DNS records, WAF and SES resources. */
 
 import type { Construct } from 'constructs';
 import { twoRegionsOf } from '../../regions/derived.ts';

@@ -1,4 +1,4 @@
-/** What a load test needs beside the services: generators, and the sink of its mails. */
+/** The stack with the load generators and the mail sink. */
 
 import type { Construct } from 'constructs';
 import { twoRegionsOf } from '../../regions/derived.ts';

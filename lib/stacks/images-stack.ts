@@ -1,4 +1,4 @@
-/** The images of one region, baked by the deploy. */
+/** The stack that bakes a region's AMIs during the deploy. */
 
 import type { Construct } from 'constructs';
 import { imageKinds } from '../../regions/derived.ts';

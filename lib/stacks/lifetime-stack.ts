@@ -1,4 +1,7 @@
-/** Deletes the stacks of a region every night. Deployed first, so that a half-deployed environment is deleted too, and deleted last. */
+/**
+ * The stack that deletes a region's stacks every night. It is deployed first and deleted last, so it also cleans up
+ * partial deploys.
+ */
 
 import { CfnOutput, Fn, type Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
@@ -7,8 +10,8 @@ import { NightlyDeletion } from '../lifetime/nightly-deletion.ts';
 import { RegionStack, type StackPlacement } from './region-stack.ts';
 
 /**
- * What stacks import only to keep this one: CloudFormation changes no export that a deployed stack imports, so that this stays what was
- * first deployed, whatever the hour. The schedules have the hour.
+ * Other stacks import this value only to block this stack's deletion. CloudFormation cannot change an export that is in
+ * use, so the text must stay the same even if the scheduled hour differs.
  */
 const EXPORTED = 'every night from 3:00 UTC on';
 
@@ -31,7 +34,7 @@ export class LifetimeStack extends RegionStack {
     new CfnOutput(this, 'DeletedAt', { value: EXPORTED, exportName: this.exportName() });
   }
 
-  /** Makes a stack use an output of this one, so that this one, with its schedules, cannot be deleted before it. */
+  /** Makes `stack` import an output of this stack, so that the schedules cannot be deleted before it. */
   outlive(stack: Stack): void {
     new CfnOutput(stack, 'DeletedAt', { value: Fn.importValue(this.exportName()) });
     stack.addStackDependency(this);

@@ -1,4 +1,4 @@
-/** The logs of one region: routers, and in the primary region the search domain of all. */
+/** The stack with a region's log routers and archive. In the primary region, it also has the OpenSearch domain. */
 
 import type { Construct } from 'constructs';
 import { twoRegionsOf } from '../../regions/derived.ts';
@@ -13,15 +13,15 @@ import { RegionStack, type RegionStackProps } from './region-stack.ts';
 export interface LogsStackProps extends RegionStackProps {
   readonly networkStack: NetworkStack;
   readonly image: StartImage;
-  /** The logs of the primary region; undefined for that region itself. */
+  /** The primary region's logs stack. Undefined in the primary region itself. */
   readonly primaryLogs: LogsStack | undefined;
 }
 
 export class LogsStack extends RegionStack {
   readonly routers: LogRouters;
-  /** The domain name that AWS chose for the search domain. */
+  /** The endpoint that AWS assigned to the OpenSearch domain. */
   readonly searchEndpoint: string;
-  /** The search domain's certificate, where the domain is in this region. */
+  /** The OpenSearch domain's certificate. Undefined outside the primary region. */
   readonly searchCertificateArn: string | undefined;
 
   constructor(scope: Construct, props: LogsStackProps) {
@@ -40,7 +40,8 @@ export class LogsStack extends RegionStack {
       daysKept: search.daysKept,
       archiveName: archive?.bucketName,
     });
-    // Deployed alarms import them, also where today's templates have none on routers: AWS removes no export that is in use.
+    // Deployed alarms may import these even if the current templates do not, and CloudFormation cannot remove an export
+    // that is in use.
     const { balancer, machines: routers } = this.routers;
     for (const name of [balancer.fullName, ...balancer.targetGroupFullNames]) this.exportValue(name);
     if (primaryLogs === undefined) {

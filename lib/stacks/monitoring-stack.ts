@@ -1,4 +1,4 @@
-/** Alarms, dashboard and operators' notifications of one region. */
+/** The stack with a region's alarms and SNS topic. In the primary region, it also has the dashboard and the budget. */
 
 import type { Construct } from 'constructs';
 import { isPrimary, servingRegions, twoRegionsOf } from '../../regions/derived.ts';
@@ -30,7 +30,7 @@ export interface MonitoringStackProps extends RegionStackProps {
   readonly networkStack: NetworkStack;
   readonly dataStack: DataStack;
   readonly images: ImageSources;
-  /** The parts that only a serving region has; undefined for a witness. */
+  /** The stacks that only a serving region has. Undefined for the witness. */
   readonly serving:
     | { readonly logsStack: LogsStack; readonly servicesStack: ServicesStack; readonly edgeStack: EdgeStack }
     | undefined;

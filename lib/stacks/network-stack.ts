@@ -1,4 +1,4 @@
-/** The network of one region. */
+/** The stack with a region's VPC, endpoints, address reservations and flow log. */
 
 import type { Construct } from 'constructs';
 import { twoRegionsOf } from '../../regions/derived.ts';

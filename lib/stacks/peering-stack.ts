@@ -1,4 +1,4 @@
-/** One region's side of the peering with the others. */
+/** The stack with a region's VPC peering connections and cross-region routes. */
 
 import { ReferenceStrength, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
@@ -34,10 +34,10 @@ export class PeeringStack extends RegionStack {
     }
   }
 
-  /** The id of the connection that this region asked another one for. */
+  /** Returns the ID of the peering connection that this stack requested with `region`. */
   connectionTo(region: string): string {
     const id = this.connectionIds.get(region);
-    if (id === undefined) throw new RangeError(`${this.stackName} asked ${region} for no connection`);
+    if (id === undefined) throw new RangeError(`${this.stackName} did not request peering with ${region}`);
     return id;
   }
 }

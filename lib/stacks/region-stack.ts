@@ -1,4 +1,4 @@
-/** The shape that all stacks share: one environment, one region, one layer, named by the three. */
+/** The base class for stacks, which are named after their environment, region and layer. */
 
 import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
@@ -7,8 +7,8 @@ import { stackName } from '../names.ts';
 import { applyTags } from '../tags.ts';
 
 /**
- * The layers of stacks, divided by how often they change and by what is lost when one is deleted; each may use those before it, and none
- * of those after it.
+ * Layers group resources by how often they change and what their deletion would lose. A layer may depend only on
+ * earlier layers.
  */
 const LAYERS = [
   'lifetime',

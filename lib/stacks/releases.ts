@@ -1,4 +1,7 @@
-/** The stacks in which releases bake images. They are of no environment, and need no image: what is wrong with one is mended here. */
+/**
+ * The stacks with the release pipelines. They belong to no environment and need no recorded image, so they can always
+ * bake a replacement.
+ */
 
 import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
@@ -14,8 +17,8 @@ import { SharedImageKey } from '../image/shared-image-key.ts';
 import { applyTags } from '../tags.ts';
 
 /**
- * @param release what the images hold.
- * @param environments @default - those of `regions/`
+ * @param release the release to install in the images.
+ * @param environments @default - the environments in `regions/`
  */
 export function createReleases(
   scope: Construct,

@@ -1,4 +1,4 @@
-/** The secrets of an environment, declared in its primary region. */
+/** The stack with an environment's secrets and KMS signing keys, in the primary region. */
 
 import type { Construct } from 'constructs';
 import { EnvironmentSecrets } from '../secrets/environment-secrets.ts';

@@ -1,4 +1,4 @@
-/** The services of one region. */
+/** The stack with a region's service clusters and the network rules between them. */
 
 import type { Construct } from 'constructs';
 import { primaryRegion, twoRegionsOf } from '../../regions/derived.ts';

@@ -1,4 +1,4 @@
-/** Every stack of every environment, and those of releases. */
+/** Creates the stacks of all environments and the release stacks. */
 
 import type { Construct } from 'constructs';
 import { primaryRegion } from '../../regions/derived.ts';
@@ -10,8 +10,8 @@ import { createReleases } from './releases.ts';
 import { createTwoRegions, type TwoRegionsOptions } from './two-regions.ts';
 
 /**
- * @param release what `npm run release` builds: the programs on every machine whose image is built.
- * @throws NotBaked that names every setting which recorded images cannot read.
+ * @param release the output of `npm run release`, for environments that build their images.
+ * @throws NotBaked that lists every setting which the recorded images do not support.
  */
 export function createTopology(
   scope: Construct,

@@ -1,4 +1,4 @@
-/** The stacks of an environment of two regions, and the order in which they need each other. */
+/** Creates the stacks of a `twoRegions` environment and their dependencies. */
 
 import { ReferenceStrength, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
@@ -24,7 +24,7 @@ export interface TwoRegionsOptions {
   readonly images: ImageSources;
 }
 
-/** Makes every stack of an environment with clusters, in one serving region or two. */
+/** Creates all stacks of a clustered environment with one or two serving regions. */
 export function createTwoRegions(scope: Construct, options: TwoRegionsOptions): void {
   const { environment } = options;
   const secrets = new SecretsStack(scope, { environment, region: primaryRegion(environment) });
@@ -58,11 +58,11 @@ interface RegionOptions extends TwoRegionsOptions {
 
 interface ServingStacks {
   readonly logsStack: LogsStack;
-  /** All of the region's but its network and its way to the others. */
+  /** The region's stacks, except for network and peering. */
   readonly stacks: readonly RegionStack[];
 }
 
-/** A region that clients reach. @param options.primaryLogs nothing for the primary region itself. */
+/** Creates a serving region's stacks. @param options.primaryLogs undefined for the primary region. */
 function createServing(
   scope: Construct,
   options: RegionOptions & { readonly primaryLogs: LogsStack | undefined },
@@ -94,7 +94,7 @@ function createServing(
   };
 }
 
-/** The region whose one ring node breaks ties. @returns all of its stacks but its network and its way to the others. */
+/** Creates the witness region's stacks, except for network and peering. */
 function createWitness(scope: Construct, options: RegionOptions): readonly RegionStack[] {
   const { environment, region, images, secrets, networks } = options;
   const shared = { environment, region, networkStack: networkOf(networks, region) };
@@ -105,7 +105,7 @@ function createWitness(scope: Construct, options: RegionOptions): readonly Regio
   return [...imagesStacks, dataStack, monitoringStack];
 }
 
-/** None where images are recorded: others baked them. */
+/** Creates no stack for recorded images, which the release pipelines bake. */
 function createImages(
   scope: Construct,
   { environment, region, networks, images }: RegionOptions,
@@ -116,7 +116,7 @@ function createImages(
   ];
 }
 
-/** A machine that starts before its image or its secrets are there would look for them in vain. */
+/** Adds stack dependencies, so that images and secrets exist before instances launch. */
 function startAfter(needed: readonly RegionStack[], starting: readonly RegionStack[]): void {
   for (const stack of starting) for (const one of needed) stack.addStackDependency(one);
 }
@@ -147,7 +147,7 @@ function createPeerings(
   return peerings;
 }
 
-/** Generators call from behind the NAT gateways of the primary region. */
+/** Returns the generators' source addresses: the public IPs of the primary region's NAT gateways. */
 function generatorAddressesSeenBy(
   region: Region,
   environment: Environment,

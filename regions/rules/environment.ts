@@ -1,18 +1,21 @@
-/** Rules on an environment's name, account, domain names and lifetime. */
+/** Validation rules for an environment's name, account, domain names, email, tags and lifetime. */
 
 import { servingRegions } from '../derived.ts';
 import { type EnvironmentLocation, type Rule, repeated } from './rule.ts';
 
-/** The longest common name of a certificate. */
+/** The maximum length of a certificate's common name. */
 const CERTIFICATE_NAME_LENGTH_MAX = 64;
 
-/** The prefixes are AWS's and ours. We set Name, and Image Builder rejects all four names on a bake instance. */
+/**
+ * AWS and this project reserve the prefixes. The stacks set Name, and Image Builder rejects all four keys on a build
+ * instance.
+ */
 const RESERVED_TAG_KEY = /^(aws:|picl-idp:|(Name|Tags|CreatedBy|Ec2ImageBuilderArn)$)/i;
 
 export const ENVIRONMENT_RULES: readonly Rule[] = [
   {
     id: 'environment-name-once',
-    rule: 'each environment has a name of its own',
+    rule: 'environment names must be unique',
     check: ({ locations }) =>
       repeated(locations, ({ environment }) => environment.name).map(({ at, environment }) => ({
         path: `${at}.name`,
@@ -21,7 +24,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'environment-name-reserved',
-    rule: 'the stacks that bake recorded images have this name: choose another one',
+    rule: 'this name is reserved for the stacks that bake recorded images',
     check: ({ locations }) =>
       locations
         .filter(({ environment }) => environment.name === 'release')
@@ -29,7 +32,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'account-apart',
-    rule: 'an environment that keeps data shares its account with none that does not',
+    rule: 'environments with and without keepsData must not share an account',
     check: ({ locations }) =>
       locations
         .filter(
@@ -39,7 +42,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'public-zone-once',
-    rule: 'each environment has a hosted zone of its own',
+    rule: 'environments must not share a hosted zone',
     check: ({ locations }) => [
       ...repeated(locations, ({ environment }) => environment.publicZone.id).map(({ at, environment }) => ({
         path: `${at}.publicZone.id`,
@@ -53,7 +56,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'public-names-in-zone',
-    rule: 'the name of a public service lies in the public zone',
+    rule: 'public service names must be in the public hosted zone',
     check: ({ locations }) =>
       publicNames(locations)
         .filter(({ got, zone }) => !isWithin(got, zone))
@@ -61,7 +64,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'public-names-public',
-    rule: 'the name of a public service lies outside of the zone that only machines see',
+    rule: 'public service names must be outside the private hosted zone',
     check: ({ locations }) =>
       publicNames(locations)
         .filter(({ got, zone }) => isWithin(got, `internal.${zone}`))
@@ -69,7 +72,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'public-names-apart',
-    rule: 'each public service has a name of its own',
+    rule: 'accountsName and tokensName must differ',
     check: ({ locations }) =>
       locations
         .filter(({ environment: { accountsName, tokensName } }) => accountsName === tokensName)
@@ -77,7 +80,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'certificate-name-length',
-    rule: `a name that a certificate bears has at most ${CERTIFICATE_NAME_LENGTH_MAX} characters`,
+    rule: `a domain name in a certificate must have at most ${CERTIFICATE_NAME_LENGTH_MAX} characters`,
     check: ({ locations }) =>
       locations.flatMap(({ at, environment: { accountsName, tokensName, publicZone, regions } }) =>
         [
@@ -89,7 +92,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'sender-in-zone',
-    rule: 'mail is sent from the public zone, whose records say who may send for it',
+    rule: 'the sender domain must be in the public hosted zone, which has the DKIM records',
     check: ({ locations }) =>
       locations.flatMap(({ at, environment: { mail, publicZone } }) =>
         mail.via === 'ses' && !isWithin(mail.sender.split('@')[1] ?? '', publicZone.name)
@@ -99,7 +102,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'reused-identity-region',
-    rule: 'an SES identity is reused in a region that sends mail',
+    rule: 'an SES identity can be reused only in a serving region',
     check: ({ locations }) =>
       locations.flatMap(({ at, environment }) => {
         const sending = servingRegions(environment).map(({ name }) => name);
@@ -113,7 +116,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'mail-sent',
-    rule: 'an environment that keeps data sends its mail, and drops none in a sink',
+    rule: 'an environment with keepsData must send email through SES',
     check: ({ locations }) =>
       locations
         .filter(({ environment: { keepsData, mail } }) => keepsData && mail.via === 'sink')
@@ -121,7 +124,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'sink-beside-generators',
-    rule: 'mail of two regions ends in a sink only beside the generators of a load test, where the sink stands',
+    rule: 'the mail sink of a twoRegions environment requires generators',
     check: ({ locations }) =>
       locations
         .filter(
@@ -132,7 +135,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'tag-not-reserved',
-    rule: 'a tag key is not Name, Tags, CreatedBy or Ec2ImageBuilderArn and does not start with aws: or picl-idp:, and no value starts with aws:',
+    rule: 'tag keys must not be Name, Tags, CreatedBy or Ec2ImageBuilderArn or start with aws: or picl-idp:, and values must not start with aws:',
     check: ({ locations }) =>
       locations.flatMap(({ at, environment: { tags = {} } }) =>
         Object.entries(tags)
@@ -142,7 +145,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'tag-key-once',
-    rule: 'tag keys differ in more than case, as IAM requires',
+    rule: 'tag keys must differ in more than case, as IAM requires',
     check: ({ locations }) =>
       locations.flatMap(({ at, environment: { tags = {} } }) =>
         repeated(Object.keys(tags), (key) => key.toLowerCase()).map((key) => ({ path: `${at}.tags`, got: key })),
@@ -150,7 +153,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'lifetime-decided',
-    rule: 'an environment of two regions that keeps no data says when it is deleted, or why it is kept',
+    rule: 'a twoRegions environment without keepsData must set deletedAtHour or kept',
     check: ({ locations }) =>
       locations
         .filter((location) => isPassing(location) && location.environment.lifetime === undefined)
@@ -158,7 +161,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
   },
   {
     id: 'lifetime-only-there',
-    rule: 'only an environment of two regions that keeps no data has a lifetime',
+    rule: 'only a twoRegions environment without keepsData can have a lifetime',
     check: ({ locations }) =>
       locations
         .filter((location) => !isPassing(location) && location.environment.lifetime !== undefined)

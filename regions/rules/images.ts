@@ -1,15 +1,15 @@
-/** Rules on the images that machines start from. */
+/** Validation rules for AMIs. */
 
 import { bakedRingImages, imageOfNode, isPlaceholderImage } from '../baked-images.ts';
 import { bakingAccount, IMAGE_KINDS } from '../derived.ts';
 import { releaseIn } from '../releases.ts';
 import { type CandidatesWithImages, type Rule, repeated, ringNodeLocations } from './rule.ts';
 
-/** Rules that hold whether or not anything was baked yet. */
+/** Rules that apply even before the first bake. */
 export const IMAGE_SOURCE_RULES: readonly Rule[] = [
   {
     id: 'images-recorded',
-    rule: 'an environment of two regions that keeps data runs recorded images, so that no machine gets one unseen',
+    rule: 'a twoRegions environment with keepsData must use recorded images, so that every image change is reviewed',
     check: ({ locations }) =>
       locations
         .filter(
@@ -19,7 +19,7 @@ export const IMAGE_SOURCE_RULES: readonly Rule[] = [
   },
   {
     id: 'images-one-account',
-    rule: 'one account bakes all recorded images, and an environment in another account names it in imagesAccount',
+    rule: 'one account must bake all recorded images: set imagesAccount in the environments of other accounts',
     check: ({ locations }) => {
       const recorded = locations.filter(({ environment }) => environment.images === 'recorded');
       const accounts = recorded.map(({ environment }) => bakingAccount(environment));
@@ -35,7 +35,7 @@ export const IMAGE_SOURCE_RULES: readonly Rule[] = [
   },
   {
     id: 'images-account-recorded',
-    rule: 'only an environment on recorded images gets them from another account',
+    rule: 'imagesAccount requires recorded images',
     check: ({ locations }) =>
       locations
         .filter(({ environment }) => environment.images === 'built' && environment.imagesAccount !== undefined)
@@ -43,7 +43,7 @@ export const IMAGE_SOURCE_RULES: readonly Rule[] = [
   },
   {
     id: 'ring-node-image-unnamed',
-    rule: 'where images are built, a ring node names none',
+    rule: 'a Cassandra node cannot pin an image if images are built',
     check: (candidates) =>
       ringNodeLocations(candidates)
         .filter(({ environment, node }) => environment.images === 'built' && node.image !== undefined)
@@ -51,16 +51,16 @@ export const IMAGE_SOURCE_RULES: readonly Rule[] = [
   },
 ];
 
-/** Rules on the record of images. A missing image breaks none of them: it is not baked yet. */
+/** Rules for `recorded-images.json`. A missing image is valid: it is not baked yet. */
 export const RECORDED_IMAGE_RULES: readonly Rule<CandidatesWithImages>[] = [
   {
     id: 'image-id-once',
-    rule: 'each image id is recorded once',
+    rule: 'recorded image ids must be unique',
     check: (candidates) => repeated(records(candidates), ({ ami }) => ami).map(({ path, ami }) => ({ path, got: ami })),
   },
   {
     id: 'image-content-once',
-    rule: 'each content hash of a kind is recorded once',
+    rule: 'content hashes must be unique for each kind of image',
     check: ({ recordedImages }) =>
       IMAGE_KINDS.flatMap((kind) =>
         repeated([...recordedImages[kind].entries()], ([, { contentHash }]) => contentHash).map(
@@ -70,7 +70,7 @@ export const RECORDED_IMAGE_RULES: readonly Rule<CandidatesWithImages>[] = [
   },
   {
     id: 'image-release-recorded',
-    rule: 'what the release of an image reads is recorded in a file of its name in regions/releases',
+    rule: 'the release of a recorded image must have a file in regions/releases',
     check: ({ recordedImages, releases }) =>
       IMAGE_KINDS.flatMap((kind) =>
         [...recordedImages[kind].entries()]
@@ -81,7 +81,7 @@ export const RECORDED_IMAGE_RULES: readonly Rule<CandidatesWithImages>[] = [
   },
   {
     id: 'ring-node-image-recorded',
-    rule: 'a Cassandra node pins an image that is recorded for its region and account, or has no image field',
+    rule: 'a pinned image must be recorded for the region and account of its Cassandra node',
     check: (candidates) =>
       ringNodeLocations(candidates)
         .filter(({ environment }) => environment.images === 'recorded')
@@ -93,7 +93,7 @@ export const RECORDED_IMAGE_RULES: readonly Rule<CandidatesWithImages>[] = [
   },
 ];
 
-/** Every recorded image id, the oldest first: of two equal ones the newer is wrong. */
+/** Lists all recorded AMI IDs, oldest first, so that the newer of two duplicates is reported. */
 function records({ recordedImages }: CandidatesWithImages): readonly { readonly path: string; readonly ami: string }[] {
   return IMAGE_KINDS.flatMap((kind) =>
     [...recordedImages[kind].entries()].reverse().flatMap(([index, { amis }]) =>

@@ -1,11 +1,11 @@
-/** Rules on the keys that sign certificates. */
+/** Validation rules for the certificate signing keys in KMS. */
 
 import { type Candidates, type Rule, repeated, type TwoRegionsLocation, twoRegionsLocations } from './rule.ts';
 
 export const KEY_RULES: readonly Rule[] = [
   {
     id: 'idp-keys-once',
-    rule: 'a key that signs certificates stands once in a list',
+    rule: 'a signing key must not be listed twice',
     check: (candidates) =>
       locationsInKms(candidates).flatMap(({ at, keys, published }) => [
         ...repeated(keys, (key) => key).map((got) => ({ path: `${at}.keys`, got })),
@@ -14,7 +14,7 @@ export const KEY_RULES: readonly Rule[] = [
   },
   {
     id: 'idp-keys-published',
-    rule: 'a key that is published is one of those that there are',
+    rule: 'a published key must also be listed in keys',
     check: (candidates) =>
       locationsInKms(candidates).flatMap(({ at, keys, published }) =>
         published
@@ -26,7 +26,7 @@ export const KEY_RULES: readonly Rule[] = [
 
 type KeysLocation = { readonly at: string } & NonNullable<TwoRegionsLocation['twoRegions']['idpKeysInKms']>;
 
-/** Every environment whose keys lie in KMS; `at` is for example `prod.shape.twoRegions.idpKeysInKms`. */
+/** Returns every `idpKeysInKms` value, with a path such as `prod.shape.twoRegions.idpKeysInKms`. */
 function locationsInKms(candidates: Candidates): readonly KeysLocation[] {
   return twoRegionsLocations(candidates).flatMap(({ at, twoRegions: { idpKeysInKms } }) =>
     idpKeysInKms === undefined ? [] : [{ at: `${at}.idpKeysInKms`, ...idpKeysInKms }],

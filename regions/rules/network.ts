@@ -1,4 +1,4 @@
-/** Rules on regions, their addresses and their zones. */
+/** Validation rules for regions, CIDR ranges and zones. */
 
 import { REGIONS } from '../aws-facts.ts';
 import {
@@ -11,14 +11,14 @@ import {
   zoneLocations,
 } from './rule.ts';
 
-/** A balancer stands in two zones at least; a quorum of three survives the loss of one of three zones. */
+/** A load balancer needs two zones. Cassandra needs three to keep a quorum during a zone outage. */
 const ZONES_MIN = 2;
 const ZONES_MIN_KEEPING_DATA = 3;
 
 export const NETWORK_RULES: readonly Rule[] = [
   {
     id: 'region-known',
-    rule: 'a region is one of those in aws-facts.ts',
+    rule: 'the region must be listed in aws-facts.ts',
     check: (candidates) =>
       regionLocations(candidates)
         .filter(({ region }) => REGIONS[region.name] === undefined)
@@ -40,7 +40,7 @@ export const NETWORK_RULES: readonly Rule[] = [
   },
   {
     id: 'region-once',
-    rule: 'an environment has each region once',
+    rule: 'an environment must not list a region twice',
     check: (candidates) =>
       repeated(regionLocations(candidates), ({ label, region }) => `${label} ${region.name}`).map(({ at, region }) => ({
         path: `${at}.name`,
@@ -49,19 +49,19 @@ export const NETWORK_RULES: readonly Rule[] = [
   },
   {
     id: 'region-cidr-overlap',
-    rule: 'regions of one account have addresses of their own',
+    rule: 'CIDR ranges in one account must not overlap',
     check: (candidates) =>
       repeated(regionLocations(candidates), ({ environment, region }) => `${environment.account} ${region.cidr}`).map(
         ({ at, environment, region }) => ({
           path: `${at}.cidr`,
           got: region.cidr,
-          allowed: `${ownerOf(candidates, environment.account, region.cidr)} has these`,
+          allowed: `${ownerOf(candidates, environment.account, region.cidr)} uses this range`,
         }),
       ),
   },
   {
     id: 'zone-of-region',
-    rule: 'a zone lies in its region',
+    rule: 'the zone must belong to its region',
     check: (candidates) =>
       zoneLocations(candidates)
         .filter(({ region, zone }) => zone.name.slice(0, -1) !== region.name)
@@ -69,7 +69,7 @@ export const NETWORK_RULES: readonly Rule[] = [
   },
   {
     id: 'zone-id-of-region',
-    rule: 'the id of a zone is one that its region has',
+    rule: 'the zone id must belong to its region',
     check: (candidates) =>
       zoneLocations(candidates).flatMap(({ at, region, zone }) => {
         const known = REGIONS[region.name]?.zoneIds;
@@ -78,12 +78,12 @@ export const NETWORK_RULES: readonly Rule[] = [
           : [{ path: `${at}.id`, got: zone.id, allowed: known.join(', ') }];
       }),
   },
-  zoneRuleOnce({ id: 'zone-name-once', rule: 'a region has each zone once', key: 'name' }),
-  zoneRuleOnce({ id: 'zone-id-once', rule: 'each zone of a region has an id of its own', key: 'id' }),
-  zoneRuleOnce({ id: 'zone-slot-once', rule: 'each zone of a region has a slot of its own', key: 'slot' }),
+  zoneRuleOnce({ id: 'zone-name-once', rule: 'zone names must be unique in a region', key: 'name' }),
+  zoneRuleOnce({ id: 'zone-id-once', rule: 'zone ids must be unique in a region', key: 'id' }),
+  zoneRuleOnce({ id: 'zone-slot-once', rule: 'zone slots must be unique in a region', key: 'slot' }),
   {
     id: 'zones-enough',
-    rule: `a region that serves has at least ${ZONES_MIN} zones, and ${ZONES_MIN_KEEPING_DATA} where data is kept`,
+    rule: `a serving region needs at least ${ZONES_MIN} zones, or ${ZONES_MIN_KEEPING_DATA} with keepsData`,
     check: (candidates) =>
       servingLocations(candidates)
         .filter(
@@ -94,7 +94,7 @@ export const NETWORK_RULES: readonly Rule[] = [
   },
   {
     id: 'nat-each-zone',
-    rule: 'where data is kept, losing a zone takes the way out from no other zone',
+    rule: 'keepsData requires a NAT gateway in every zone, to survive a zone outage',
     check: (candidates) =>
       twoRegionsLocations(candidates)
         .filter(({ environment, twoRegions }) => environment.keepsData && twoRegions.natGateways !== 'one-a-zone')
@@ -106,7 +106,7 @@ export const NETWORK_RULES: readonly Rule[] = [
   },
   {
     id: 'endpoints-each-zone',
-    rule: 'where data is kept, losing a zone takes the endpoints from no other zone',
+    rule: 'keepsData requires VPC endpoints in every zone, to survive a zone outage',
     check: (candidates) =>
       twoRegionsLocations(candidates)
         .filter(({ environment, twoRegions }) => environment.keepsData && twoRegions.endpointZones !== 'all')
@@ -128,7 +128,7 @@ function zoneRuleOnce({ id, rule, key }: { id: string; rule: string; key: 'name'
   };
 }
 
-/** The first region of an account that has these addresses. */
+/** Returns the path of the account's first region that uses this CIDR range. */
 function ownerOf(candidates: Candidates, account: string, cidr: string): string {
   return (
     regionLocations(candidates).find((one) => one.environment.account === account && one.region.cidr === cidr)?.at ?? ''

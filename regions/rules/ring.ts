@@ -1,4 +1,4 @@
-/** Rules on the ring: zones and addresses of its nodes, which of them are seeds, and how many replicas a row has. */
+/** Validation rules for the Cassandra cluster: node zones and addresses, seeds, replication and the witness. */
 
 import { INSTANCE_TYPES } from '../aws-facts.ts';
 import { witnessRegion } from '../derived.ts';
@@ -26,7 +26,7 @@ import {
 
 /** With a single seed, no new node could join while it is down. */
 const SEEDS_MIN = 2;
-/** A quorum of three survives the loss of one. */
+/** Three replicas keep a quorum when one fails. */
 const REPLICATION_FACTOR_MIN_KEEPING_DATA = 3;
 const WITNESS_NODES = 1;
 /** A Cassandra node accepts 1,024 clients. The rest is for rolling deploys, the drivers' control connections and operators. */
@@ -35,7 +35,7 @@ const SERVICE_CONNECTIONS_MAX = 640;
 export const RING_RULES: readonly Rule[] = [
   {
     id: 'ring-connections',
-    rule: `services open at most ${SERVICE_CONNECTIONS_MAX} connections to a Cassandra node, and a webhead opens one for each vCPU`,
+    rule: `services may open at most ${SERVICE_CONNECTIONS_MAX} connections to a Cassandra node, and a webhead opens one for each vCPU`,
     check: (candidates) =>
       twoRegionsLocations(candidates).flatMap(({ at, twoRegions: { clusters } }) => {
         const { webhead, dbwriter, tokenserver } = clusters;
@@ -49,7 +49,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'ring-node-zone',
-    rule: 'a ring node stands in a zone of its region',
+    rule: 'a Cassandra node must be in one of the zones listed for its region',
     check: (candidates) =>
       ringNodeLocations(candidates)
         .filter(({ region, node }) => !region.zones.some(({ name }) => name === node.zone))
@@ -61,7 +61,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'ring-node-once',
-    rule: 'each ring node of an environment has a name of its own',
+    rule: 'Cassandra node names must be unique in an environment',
     check: (candidates) =>
       repeated(ringNodeLocations(candidates), ({ label, node }) => `${label} ${node.name}`).map(({ at, node }) => ({
         path: `${at}.name`,
@@ -70,7 +70,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'ring-node-address-once',
-    rule: 'each ring node of an environment has an address of its own',
+    rule: 'Cassandra node addresses must be unique in an environment',
     check: (candidates) =>
       repeated(ringNodeLocations(candidates), ({ label, node }) => `${label} ${node.address}`).map(({ at, node }) => ({
         path: `${at}.address`,
@@ -79,7 +79,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'ring-node-address-subnet',
-    rule: 'the address of a ring node lies in the ring subnet of its zone',
+    rule: 'the address must be in the Cassandra subnet of its zone',
     check: (candidates) =>
       addresses(candidates)
         .filter(({ address, subnet }) => !isInSubnet(address, subnet))
@@ -87,7 +87,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'ring-node-address-reserved',
-    rule: 'the address of a ring node is none of the five that AWS keeps in each subnet',
+    rule: 'the address must not be one of the five that AWS reserves in each subnet',
     check: (candidates) =>
       addresses(candidates)
         .filter(({ address, subnet }) => isInSubnet(address, subnet) && isReserved(address))
@@ -95,7 +95,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'ring-node-address-balancer',
-    rule: 'the address of a ring node is not that of the balancer in its subnet',
+    rule: 'this address is reserved for the load balancer',
     check: (candidates) =>
       addresses(candidates)
         .filter(({ address, subnet }) => address === balancerAddress(subnet))
@@ -103,7 +103,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'ring-node-address-range',
-    rule: 'the address of a ring node is one that its subnet keeps for ring nodes',
+    rule: 'the address must be in the range reserved for Cassandra nodes',
     check: (candidates) =>
       addresses(candidates)
         .filter(({ address, subnet }) => isInSubnet(address, subnet) && !isReserved(address))
@@ -112,7 +112,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'ring-zones-even',
-    rule: 'zones with ring nodes have equally many, so that each holds an equal share',
+    rule: 'Cassandra nodes must be spread evenly over their zones, so that each holds an equal share of the data',
     check: (candidates) =>
       regionLocations(candidates).flatMap(({ at, region }) => {
         const counts = [...nodesByZone(region)].map(([zone, nodes]) => [zone, nodes.length] as const);
@@ -123,7 +123,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'seed-each-zone',
-    rule: 'in a region that serves, each zone with ring nodes has a seed',
+    rule: 'in a serving region, each zone with Cassandra nodes needs a seed',
     check: (candidates) =>
       servingLocations(candidates).flatMap(({ at, region }) =>
         [...nodesByZone(region)]
@@ -133,7 +133,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'seeds-two',
-    rule: `a region that serves has at least ${SEEDS_MIN} seeds`,
+    rule: `a serving region needs at least ${SEEDS_MIN} seeds`,
     check: (candidates) =>
       servingLocations(candidates)
         .filter(({ region }) => seedNames(region).length < SEEDS_MIN)
@@ -141,7 +141,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'seeds-not-all',
-    rule: 'where a zone has more than one ring node, some node is no seed: a seed does not fetch its rows when it joins',
+    rule: 'if a zone has several Cassandra nodes, not all nodes may be seeds, because a seed does not stream data when it joins',
     check: (candidates) =>
       servingLocations(candidates)
         .filter(({ region }) => region.ringNodes.length > nodesByZone(region).size)
@@ -150,7 +150,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'seed-not-witness',
-    rule: "the witness's node is no seed: it holds claims only",
+    rule: 'the witness must not be a seed, because it holds only claims',
     check: (candidates) =>
       witnessNodes(candidates)
         .filter(({ node }) => node.seed)
@@ -158,7 +158,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'replication-racks',
-    rule: 'a row has no more replicas in a region than zones with ring nodes',
+    rule: 'the replication factor must not exceed the number of zones with Cassandra nodes',
     check: (candidates) =>
       twoRegionsLocations(candidates).flatMap(({ at, label, twoRegions: { ring } }) =>
         servingLocations(candidates)
@@ -173,7 +173,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'replication-quorum',
-    rule: 'where data is kept, losing a zone leaves a quorum of each row',
+    rule: 'keepsData requires enough replicas for a quorum during a zone outage',
     check: (candidates) =>
       twoRegionsLocations(candidates)
         .filter(({ environment }) => environment.keepsData)
@@ -186,7 +186,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'witness-region',
-    rule: 'the witness stands in the last of the regions, after the two that serve',
+    rule: 'the witness must be in the last region, after the two serving regions',
     check: (candidates) =>
       twoRegionsLocations(candidates).flatMap(({ at, environment, twoRegions: { witness } }): readonly Breach[] => {
         const last = witnessRegion(environment)?.name;
@@ -197,7 +197,7 @@ export const RING_RULES: readonly Rule[] = [
   },
   {
     id: 'witness-one-node',
-    rule: "the witness's region has one ring node",
+    rule: 'the witness region must have exactly one Cassandra node',
     check: (candidates) =>
       regionLocations(candidates)
         .filter(({ environment, region }) => region === witnessRegion(environment))
@@ -212,7 +212,7 @@ interface AddressLocation {
   readonly subnet: string;
 }
 
-/** The addresses of all ring nodes whose subnet is known; another rule reports the others. */
+/** Returns the address of each node that has a valid zone and slot. Other checks report the remaining nodes. */
 function addresses(candidates: Candidates): readonly AddressLocation[] {
   return ringNodeLocations(candidates).flatMap(({ at, region, node }) => {
     const slot = region.zones.find(({ name }) => name === node.zone)?.slot;
@@ -226,7 +226,7 @@ function witnessNodes(candidates: Candidates): readonly RingNodeLocation[] {
   return ringNodeLocations(candidates).filter(({ environment, region }) => region === witnessRegion(environment));
 }
 
-/** A region's ring nodes by zone: each zone is a rack. */
+/** Groups a region's Cassandra nodes by zone. Each zone is a rack. */
 function nodesByZone(region: Region): ReadonlyMap<string, readonly RingNode[]> {
   return Map.groupBy(region.ringNodes, ({ zone }) => zone);
 }

@@ -1,23 +1,23 @@
-/** What a rule is, and how rules walk through the environments. */
+/** The types of validation rules, and helpers that iterate over environments with their error paths. */
 
 import { servingRegions } from '../derived.ts';
 import type { Environment, RecordedImages, RecordedReleases, Region, RingNode, TwoRegions, Zone } from '../schema.ts';
 
-/** An environment and its path in the data. */
+/** An environment and its path in error messages. */
 export interface EnvironmentLocation {
-  /** The environment's unique name in faults, for example `prod`. */
+  /** The environment's unique label, for example `prod`. */
   readonly label: string;
-  /** The path of this part of the data. */
+  /** The path of the current value, for example `prod.regions[0]`. */
   readonly at: string;
   readonly environment: Environment;
 }
 
-/** The data that rules check. Values may still break the schema; their types do not. */
+/** The input to rules. Values have the correct types but may violate other schema constraints. */
 export interface Candidates {
   readonly locations: readonly EnvironmentLocation[];
 }
 
-/** What is on record. */
+/** The recorded images and releases. */
 export interface WithImages {
   readonly recordedImages: RecordedImages;
   readonly releases: RecordedReleases;
@@ -25,7 +25,7 @@ export interface WithImages {
 
 export type CandidatesWithImages = Candidates & WithImages;
 
-/** A value that breaks a rule: `got` is undefined where it is missing, `allowed` says what the rule allows there. */
+/** A rule violation. `got` is undefined for a missing value, and `allowed` describes the valid values. */
 export interface Breach {
   readonly path: string;
   readonly got: unknown;
@@ -34,7 +34,7 @@ export interface Breach {
 
 export interface Rule<Judged extends Candidates = Candidates> {
   readonly id: string;
-  /** A sentence without its full stop: it ends the line of a fault. */
+  /** The requirement as it appears in the error message, without a final period. */
   readonly rule: string;
   readonly check: (candidates: Judged) => readonly Breach[];
 }
@@ -66,7 +66,7 @@ export function regionLocations({ locations }: Candidates): readonly RegionLocat
   );
 }
 
-/** Every region of an environment of two regions that clients reach. */
+/** Every serving region of every `twoRegions` environment. */
 export function servingLocations(candidates: Candidates): readonly RegionLocation[] {
   return regionLocations(candidates).filter(
     ({ environment, region }) => 'twoRegions' in environment.shape && servingRegions(environment).includes(region),
@@ -80,14 +80,14 @@ export function zoneLocations(candidates: Candidates): readonly ZoneLocation[] {
   );
 }
 
-/** Every ring node; `at` is for example `prod.regions[0].ringNodes[1]`. */
+/** Every Cassandra node; `at` is for example `prod.regions[0].ringNodes[1]`. */
 export function ringNodeLocations(candidates: Candidates): readonly RingNodeLocation[] {
   return regionLocations(candidates).flatMap((location) =>
     location.region.ringNodes.map((node, index) => ({ ...location, at: `${location.at}.ringNodes[${index}]`, node })),
   );
 }
 
-/** Every environment of two regions; `at` is for example `prod.shape.twoRegions`. */
+/** Every `twoRegions` environment; `at` is for example `prod.shape.twoRegions`. */
 export function twoRegionsLocations({ locations }: Candidates): readonly TwoRegionsLocation[] {
   return locations.flatMap((location) => {
     const { shape } = location.environment;
@@ -97,7 +97,7 @@ export function twoRegionsLocations({ locations }: Candidates): readonly TwoRegi
   });
 }
 
-/** The items whose key an earlier item has. */
+/** Returns the items whose key duplicates an earlier item's key. */
 export function repeated<Item>(items: readonly Item[], keyOf: (item: Item) => string): readonly Item[] {
   const seen = new Set<string>();
   return items.filter((item) => {

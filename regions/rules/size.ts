@@ -1,21 +1,21 @@
-/** Rules on the shape of an environment, its machines and its search. */
+/** Validation rules for region counts, instance counts and types, and OpenSearch sizes. */
 
 import { INSTANCE_TYPES, type InstanceTypeFacts, SEARCH_VOLUMES_GIB_MAX } from '../aws-facts.ts';
 import { servingRegions } from '../derived.ts';
 import type { ClusterSize, Environment } from '../schema.ts';
 import { type Breach, type Candidates, type Rule, twoRegionsLocations } from './rule.ts';
 
-/** So that one is left when a machine is lost. */
+/** One instance must remain if another fails. */
 const MACHINES_MIN = 2;
-/** Memory for Node, the system and the programs that every machine runs. */
+/** Enough for Node, the operating system and the agents on every instance. */
 const MEMORY_MIN_GIB = 2;
-/** Cassandra's heap takes half of it; the rest is mostly page cache for its files. */
+/** Cassandra's heap uses half of the memory. Most of the rest is page cache. */
 const RING_MEMORY_MIN_GIB = 8;
 
 export const SIZE_RULES: readonly Rule[] = [
   {
     id: 'region-count',
-    rule: 'one or two regions serve, and a witness is the third region after two that serve',
+    rule: 'there must be one or two serving regions, or two serving regions followed by the witness region',
     check: (candidates) =>
       twoRegionsLocations(candidates)
         .filter(({ environment: { regions }, twoRegions: { witness } }) =>
@@ -25,7 +25,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'one-machine-one-region',
-    rule: 'one machine stands in one region',
+    rule: 'a oneMachine environment must have exactly one region',
     check: ({ locations }) =>
       locations
         .filter(({ environment }) => 'oneMachine' in environment.shape && environment.regions.length > 1)
@@ -33,7 +33,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'one-machine-no-ring',
-    rule: 'one machine has a store of its own and no ring',
+    rule: 'a oneMachine environment uses a local database and must have no Cassandra nodes',
     check: ({ locations }) =>
       locations.flatMap(({ at, environment }) =>
         environment.regions.flatMap(({ ringNodes }, index) =>
@@ -45,7 +45,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'machines-bounds',
-    rule: 'a cluster has no more machines at least than at most',
+    rule: 'machinesMin must not exceed machinesMax',
     check: (candidates) =>
       clusters(candidates)
         .filter(({ size }) => size.machinesMin > size.machinesMax)
@@ -57,7 +57,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'machines-two',
-    rule: `a cluster has at least ${MACHINES_MIN} machines`,
+    rule: `a cluster needs at least ${MACHINES_MIN} instances`,
     check: (candidates) =>
       clusters(candidates)
         .filter(({ size }) => size.machinesMin < MACHINES_MIN)
@@ -65,7 +65,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'machines-each-zone',
-    rule: 'where data is kept, a cluster has a machine in each zone',
+    rule: 'keepsData requires an instance of each service in every zone',
     check: (candidates) =>
       clusters(candidates).flatMap(({ at, environment, size }) => {
         const zones = Math.max(...servingRegions(environment).map((region) => region.zones.length));
@@ -76,7 +76,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'log-routers-two',
-    rule: `where data is kept, lines have at least ${MACHINES_MIN} log routers`,
+    rule: `keepsData requires at least ${MACHINES_MIN} log routers`,
     check: (candidates) =>
       twoRegionsLocations(candidates)
         .filter(({ environment, twoRegions }) => environment.keepsData && twoRegions.logRouters.machines < MACHINES_MIN)
@@ -84,7 +84,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'generators-apart',
-    rule: 'where data is kept, nothing makes load',
+    rule: 'an environment with keepsData must not have load generators',
     check: (candidates) =>
       twoRegionsLocations(candidates)
         .filter(({ environment, twoRegions }) => environment.keepsData && twoRegions.generators !== undefined)
@@ -92,7 +92,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'instance-type-known',
-    rule: 'an instance type is one of those in aws-facts.ts',
+    rule: 'the instance type must be listed in aws-facts.ts',
     check: (candidates) =>
       machines(candidates)
         .filter(({ facts }) => facts === undefined)
@@ -100,7 +100,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'instance-type-arm64',
-    rule: 'machines are arm64, as their images are',
+    rule: 'the instance type must be arm64, like the images',
     check: (candidates) =>
       machines(candidates)
         .filter(({ facts }) => facts !== undefined && facts.architecture !== 'arm64')
@@ -108,7 +108,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'instance-type-memory',
-    rule: `a machine has at least ${MEMORY_MIN_GIB} GiB of memory, a ring node ${RING_MEMORY_MIN_GIB}`,
+    rule: `an instance needs at least ${MEMORY_MIN_GIB} GiB of memory, and a Cassandra node ${RING_MEMORY_MIN_GIB} GiB`,
     check: (candidates) =>
       machines(candidates).flatMap(({ path, type, facts, memoryMinGiB }): readonly Breach[] =>
         facts !== undefined && facts.memoryGiB < memoryMinGiB
@@ -118,7 +118,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'search-type-known',
-    rule: 'the type of search machines is one of those in aws-facts.ts',
+    rule: 'the OpenSearch instance type must be listed in aws-facts.ts',
     check: (candidates) =>
       twoRegionsLocations(candidates)
         .filter(({ twoRegions }) => SEARCH_VOLUMES_GIB_MAX[twoRegions.search.instanceType] === undefined)
@@ -130,7 +130,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'search-volume',
-    rule: 'the volume of a search machine is no larger than its type takes',
+    rule: 'the OpenSearch volume must not exceed the limit of its instance type',
     check: (candidates) =>
       twoRegionsLocations(candidates).flatMap(({ at, twoRegions: { search } }) => {
         const max = SEARCH_VOLUMES_GIB_MAX[search.instanceType];
@@ -141,7 +141,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'search-machines-even',
-    rule: 'search has one machine, or as many in each of two or three zones',
+    rule: 'OpenSearch must have one instance, or a number that divides evenly over two or three zones',
     check: (candidates) =>
       twoRegionsLocations(candidates)
         .filter(
@@ -151,7 +151,7 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'search-machines-two',
-    rule: 'where data is kept, search has a machine in two zones',
+    rule: 'keepsData requires OpenSearch instances in at least two zones',
     check: (candidates) =>
       twoRegionsLocations(candidates)
         .filter(({ environment, twoRegions }) => environment.keepsData && twoRegions.search.machines < MACHINES_MIN)

@@ -1,4 +1,4 @@
-/** The machine of dev, asked of its template: what it is told, who reaches it, what outlives it, what it costs. */
+/** Tests the single-instance stack's template: settings, network access, retained resources and cost. */
 
 import { expect, test } from '@jest/globals';
 import { readBoxConfig } from '../../app/box/config.ts';
@@ -12,7 +12,7 @@ const stacks = stacksOf(sharedStacks(), 'dev');
 const { machines } = sharedTopology('dev');
 const [box, ...otherMachines] = machines;
 
-/** The one resource of a type. */
+/** Returns the only resource of a type. */
 function theOne(type: string, among = stacks): StackResource {
   const [found, ...others] = resourcesOf(among, type);
   if (found === undefined || others.length > 0) throw new RangeError(`dev must have one ${type}`);
@@ -25,12 +25,12 @@ const recordOf = (type: string) =>
     .map(({ resource }) => resource.Properties ?? {})
     .filter(({ Type }) => Type === type);
 
-test('there is one machine, and it is told to be the box', () => {
+test('the stack has one instance, with the box role', () => {
   expect(otherMachines).toEqual([]);
   expect(box?.role).toBe('box');
 });
 
-test('the box is told to serve production at the operator’s names, and to mail by SES', () => {
+test('the box runs in production mode on the configured domains and sends email through SES', () => {
   expect(readBoxConfig(fileOf('box'))).toEqual({
     BOX_PRODUCTION: true,
     BOX_PUBLIC_URL: 'https://accounts.dev.idp.example.org',
@@ -46,21 +46,21 @@ test('the box is told to serve production at the operator’s names, and to mail
   });
 });
 
-test('what the box keeps lies in the folder of the volume that its unit gives it', () => {
+test("the data directory is the unit's state directory on the data volume", () => {
   const attached = readAttachConfig(fileOf('attach'));
   expect(attached.ATTACH_MOUNT_POINT).toBe('/var/lib/picl-idp');
   expect(readUnit('picl-idp-box.service').get('StateDirectory')).toEqual(['picl-idp/box']);
   expect(readBoxConfig(fileOf('box')).BOX_DATA_FOLDER).toBe('/var/lib/picl-idp/box');
 });
 
-test('people’s bookmarks are in the same folder, at the name of the token server', () => {
+test("the Sync storage service uses the token server's domain", () => {
   const config = readBoxConfig(fileOf('box'));
   const before = { nodeSecrets: { kind: 'listed', nodes: {} }, hasRecords: false, addresses: [] } as const;
   expect(storagePort(config, before)).toBe(8000);
   expect(storageNodeOf(config, 8000)).toBe('https://tokens.dev.idp.example.org');
 });
 
-test('the machine takes the volume and the address of its template, by their tags', () => {
+test('the attach settings match the tags of the volume and the Elastic IP', () => {
   const { ATTACH_VOLUME_TAG: volume, ATTACH_ADDRESS_ALLOCATION_TAG: address } = readAttachConfig(fileOf('attach'));
   const asTag = ({ key, value }: { key: string; value: string }) => ({ Key: key, Value: value });
   expect(propertiesOf('AWS::EC2::Volume')['Tags']).toContainEqual(asTag(volume));
@@ -68,7 +68,7 @@ test('the machine takes the volume and the address of its template, by their tag
   if (address !== undefined) expect(propertiesOf('AWS::EC2::EIP')['Tags']).toContainEqual(asTag(address));
 });
 
-test('HTTPS is told the same names, and where the box listens', () =>
+test('Caddy is configured with the same domains and ports as the box', () =>
   expect(fileOf('caddy')).toEqual({
     CADDY_SITE: 'accounts.dev.idp.example.org',
     CADDY_MAILBOX: 'operators@example.org',
@@ -78,7 +78,7 @@ test('HTTPS is told the same names, and where the box listens', () =>
     CADDY_STORAGE_UPSTREAM: '127.0.0.1:8000',
   }));
 
-test('the internet reaches it at the ports of HTTPS and HTTP, nothing else does, and it sends nothing but HTTPS', () => {
+test('inbound traffic is limited to HTTP and HTTPS, and outbound traffic to HTTPS', () => {
   const groups = box?.groups.map(({ id }) => id) ?? [];
   const rules = (type: string) =>
     resourcesOf(stacks, type)
@@ -92,7 +92,7 @@ test('the internet reaches it at the ports of HTTPS and HTTP, nothing else does,
   expect(rules('AWS::EC2::SecurityGroupEgress')).toEqual([['tcp', 443, 443, '0.0.0.0/0']]);
 });
 
-test('its names lead to the address that it keeps', () => {
+test('both DNS records point to the Elastic IP', () => {
   const { id } = theOne('AWS::EC2::EIP');
   expect(recordOf('A')).toEqual(
     ['accounts.dev.idp.example.org', 'tokens.dev.idp.example.org'].map((name) => ({
@@ -105,14 +105,14 @@ test('its names lead to the address that it keeps', () => {
   );
 });
 
-test('destroying dev takes its volume and address along; a change that would replace one leaves the old one there', () => {
+test('the volume and the Elastic IP are deleted with the stack, but retained on replacement', () => {
   for (const type of ['AWS::EC2::Volume', 'AWS::EC2::EIP']) {
     const { DeletionPolicy, UpdateReplacePolicy } = theOne(type).resource;
     expect([type, DeletionPolicy, UpdateReplacePolicy]).toEqual([type, 'Delete', 'Retain']);
   }
 });
 
-test('another release makes another image, and leaves volume, address and name as they are', () => {
+test('a new release changes the image, but not the volume or the Elastic IP', () => {
   const others = stacksOf(sharedStacks(OTHER_RELEASE), 'dev');
   for (const type of ['AWS::EC2::Volume', 'AWS::EC2::EIP'])
     expect(theOne(type, others).resource).toEqual(theOne(type).resource);
@@ -121,7 +121,7 @@ test('another release makes another image, and leaves volume, address and name a
   expect(image(others)).not.toEqual(image(stacks));
 });
 
-test('only the machine waits for the image: a bake that fails changes neither it nor what it keeps', () => {
+test('only the launch template and the Auto Scaling group depend on the bake', () => {
   const { id: image } = theOne('AWS::ImageBuilder::Image');
   const waiting = Object.entries(stacks[0]?.template.Resources ?? {})
     .filter(([, { DependsOn }]) => items(DependsOn).includes(image))
@@ -129,27 +129,27 @@ test('only the machine waits for the image: a bake that fails changes neither it
   expect(waiting.sort()).toEqual(['AWS::AutoScaling::AutoScalingGroup', 'AWS::EC2::LaunchTemplate']);
 });
 
-test('the old machine goes before the next one takes its volume', () => {
+test('an instance refresh terminates the old instance first, to free the volume', () => {
   const { UpdatePolicy } = theOne('AWS::AutoScaling::AutoScalingGroup').resource;
   expect(UpdatePolicy).toMatchObject({
     AutoScalingInstanceRefresh: { Preferences: { MinHealthyPercentage: 0, MaxHealthyPercentage: 100 } },
   });
 });
 
-test('mail goes out as the operator’s domain, and what comes back waits in the queue that the box is told', () => {
+test('the stack has an SES identity for the domain, DKIM records and bounce queues', () => {
   expect(propertiesOf('AWS::SES::EmailIdentity')['EmailIdentity']).toBe('dev.idp.example.org');
   expect(recordOf('CNAME')).toHaveLength(3);
   const queues = resourcesOf(stacks, 'AWS::SQS::Queue').map(({ resource }) => resource.Properties?.['QueueName']);
   expect(queues.sort()).toEqual(['dev-mail-bounces', 'dev-mail-bounces-dead']);
 });
 
-test('the operators hear when it costs more than it should', () => {
+test('the budget notifies the operators', () => {
   const { Budget, NotificationsWithSubscribers } = propertiesOf('AWS::Budgets::Budget');
   expect(members(Budget)['BudgetLimit']).toEqual({ Amount: 30, Unit: 'USD' });
   expect(JSON.stringify(NotificationsWithSubscribers)).toContain('operators@example.org');
 });
 
-test('there is nothing in it that is dear by the hour: no NAT gateway, no balancer, no endpoint, no key', () => {
+test('the stack has no NAT gateway, load balancer, VPC endpoint, KMS key, OpenSearch domain or WAF', () => {
   const types = Object.values(stacks[0]?.template.Resources ?? {}).map(({ Type }) => Type);
   expect(types).toContain('AWS::EC2::EIP');
   expect(types.filter((type) => /NatGateway|LoadBalancer|VPCEndpoint|KMS|OpenSearch|WAF/.test(type))).toEqual([]);

@@ -1,20 +1,20 @@
-/** What a role may do, as IAM decides it from the role's own statements: as far as our policies go. */
+/** A minimal IAM policy evaluator that supports the features used by this project's roles. */
 
 import type { IamRole, Statement } from '../../tools/topology/roles.ts';
 
 interface Request {
   readonly action: string;
-  /** An ARN, in which what a deploy decides is written as in the statements of an `IamRole`. */
+  /** An ARN. Deploy-time values are written as they appear in an `IamRole`'s statements. */
   readonly resource: string;
-  /** What conditions look at. */
+  /** The request's condition keys and values. */
   readonly context?: Readonly<Record<string, string>>;
 }
 
-/** Whether some statement of a role allows a request. Our roles deny nothing. */
+/** Whether any of a role's statements allows the request. Deny statements are not supported. */
 export function mayDo({ statements, key: role }: IamRole, { action, resource, context = {} }: Request): boolean {
   const denied = statements.find(({ effect }) => effect !== 'Allow');
   if (denied !== undefined)
-    throw new Error(`${role}: this decides only what is allowed, got ${JSON.stringify(denied)}`);
+    throw new Error(`${role}: only Allow statements are supported, got ${JSON.stringify(denied)}`);
   return statements.some(
     ({ actions, resources, conditions }) =>
       actions.some((pattern) => matches(pattern, action)) &&
@@ -28,7 +28,7 @@ function holds(
   context: Readonly<Record<string, string>>,
 ): boolean {
   if (!['Bool', 'StringEquals', 'ForAnyValue:StringEquals'].includes(operator)) {
-    throw new Error(`this knows no condition ${operator}`);
+    throw new Error(`unsupported condition operator ${operator}`);
   }
   return values.includes(context[key] ?? '(nothing)');
 }

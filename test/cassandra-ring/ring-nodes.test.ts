@@ -1,4 +1,6 @@
-/** Ring nodes keep their address, volume and name; a deploy leaves their machines alone; each of them takes only what is its own. */
+/**
+ * Tests each Cassandra node's resources: stable identity, no replacement by deploys, and least-privilege permissions.
+ */
 
 import { describe, expect, test } from '@jest/globals';
 import { readRingNodeConfig } from '../../app/cassandra-node/config.ts';
@@ -24,7 +26,7 @@ interface RingNode {
   readonly part: (type: string) => Resource;
   readonly files: Readonly<Record<string, Readonly<Record<string, string>>>>;
   readonly role: IamRole;
-  /** A value as statements of roles have it. */
+  /** Renders a template value as it appears in role statements. */
   readonly inRoles: (value: Readonly<Record<string, string | string[]>>) => string;
 }
 
@@ -50,11 +52,11 @@ const ALL_NODES = REGIONS.flatMap(({ environment, region, stack, topology }) =>
     }),
 );
 
-/** What the program of a ring node is told. */
+/** Returns the node's `ring-node.env` settings. */
 const settingsOf = ({ files }: RingNode) => files['ring-node'] ?? {};
 
-describe('every ring node of the plan', () => {
-  test('is there, in its own region', () => {
+describe('every configured Cassandra node', () => {
+  test('is created in its region', () => {
     expect(ALL_NODES.map(({ label, region }) => `${label} ${region}`)).toEqual([
       'prod ring-1 us-east-1',
       'prod ring-2 us-east-1',
@@ -72,7 +74,7 @@ describe('every ring node of the plan', () => {
     ]);
   });
 
-  test.each(ALL_NODES)('$label has the address of the plan, by its interface, its name and its settings', (place) => {
+  test.each(ALL_NODES)('$label uses its configured address in its interface, DNS record and settings', (place) => {
     const planned = place.environment.regions
       .flatMap(({ ringNodes }) => ringNodes)
       .find(({ name }) => name === place.node.name);
@@ -82,24 +84,27 @@ describe('every ring node of the plan', () => {
     expect(settingsOf(place.node)['RING_NODE_ADDRESS']).toBe(planned?.address);
   });
 
-  test.each(ALL_NODES)('$label finds its own interface and volume, and nothing else has their tags', ({ node }) => {
+  test.each(ALL_NODES)('$label has tags that match only its own interface and volume', ({ node }) => {
     const interfaceTag = settingsOf(node)['RING_NODE_INTERFACE_TAG'] ?? '';
     const volumeTag = node.files['attach']?.['ATTACH_VOLUME_TAG'] ?? '';
     expect(resourcesWithTag(node.stack, interfaceTag)).toEqual([node.part('AWS::EC2::NetworkInterface').id]);
     expect(resourcesWithTag(node.stack, volumeTag)).toEqual([node.part('AWS::EC2::Volume').id]);
   });
 
-  test.each(ALL_NODES)('$label is a group of none or one, which no deploy fills, empties or rolls', ({ node }) => {
-    const { Properties, UpdatePolicy } = node.part('AWS::AutoScaling::AutoScalingGroup');
-    expect([Properties.MinSize, Properties.MaxSize]).toEqual(['0', '1']);
-    expect(Properties).not.toHaveProperty('DesiredCapacity');
-    expect(UpdatePolicy).toBeUndefined();
-    expect(Properties.HealthCheckType).toBe('EC2');
-    expect(Properties.VPCZoneIdentifier).toHaveLength(1);
-    expect(Properties).not.toHaveProperty('TargetGroupARNs');
-  });
+  test.each(ALL_NODES)(
+    '$label has a group of at most one instance, which deploys never scale or refresh',
+    ({ node }) => {
+      const { Properties, UpdatePolicy } = node.part('AWS::AutoScaling::AutoScalingGroup');
+      expect([Properties.MinSize, Properties.MaxSize]).toEqual(['0', '1']);
+      expect(Properties).not.toHaveProperty('DesiredCapacity');
+      expect(UpdatePolicy).toBeUndefined();
+      expect(Properties.HealthCheckType).toBe('EC2');
+      expect(Properties.VPCZoneIdentifier).toHaveLength(1);
+      expect(Properties).not.toHaveProperty('TargetGroupARNs');
+    },
+  );
 
-  test.each(ALL_NODES)('$label starts only when its interface and its volume are there', ({ node }) => {
+  test.each(ALL_NODES)('$label depends on its interface and its volume', ({ node }) => {
     const { DependsOn } = node.part('AWS::AutoScaling::AutoScalingGroup');
     expect(DependsOn).toContain(node.part('AWS::EC2::NetworkInterface').id);
     expect(DependsOn).toContain(node.part('AWS::EC2::Volume').id);
@@ -113,11 +118,11 @@ describe('every ring node of the plan', () => {
     expect(JSON.stringify(subnet)).toContain(`NetworkringSlot${slot}`);
   });
 
-  test.each(ALL_NODES)('$label is told settings that its program takes', ({ node }) => {
+  test.each(ALL_NODES)('$label has valid settings', ({ node }) => {
     expect(readRingNodeConfig(settingsOf(node)).RING_NODE_NAME).toBe(node.name);
   });
 
-  test.each(ALL_NODES)('$label has its disks under the key of the ring', ({ node }) => {
+  test.each(ALL_NODES)('$label encrypts both volumes with the Cassandra KMS key', ({ node }) => {
     const [key] = resourcesIn(node.stack, 'AWS::KMS::Key');
     const arn = { 'Fn::GetAtt': [key?.id, 'Arn'] };
     const [root] = node.part('AWS::EC2::LaunchTemplate').Properties.LaunchTemplateData.BlockDeviceMappings;
@@ -126,11 +131,11 @@ describe('every ring node of the plan', () => {
   });
 });
 
-describe('the settings of the ring', () => {
+describe('the Cassandra settings', () => {
   const settings = (environment: typeof PROD) =>
     ALL_NODES.filter((place) => place.environment === environment).map(({ node }) => settingsOf(node));
 
-  test('name the same seeds on every node: one in each zone of both serving regions, and none of the witness', () => {
+  test('list the same seeds on every node: one per serving zone, excluding the witness', () => {
     expect(new Set(settings(PROD).map(({ RING_NODE_SEEDS }) => RING_NODE_SEEDS))).toEqual(
       new Set(['10.20.40.20,10.20.41.20,10.20.42.20,10.21.40.20,10.21.41.20,10.21.42.20']),
     );
@@ -141,12 +146,12 @@ describe('the settings of the ring', () => {
     expect(racks).toEqual(['use1-az1', 'use1-az2', 'use1-az4', 'usw2-az1', 'usw2-az2', 'usw2-az3']);
   });
 
-  test('give each environment a ring of its own', () => {
+  test('give each environment a distinct cluster name', () => {
     const clusters = [PROD, LOADTEST].map((one) => settings(one).map(({ RING_NODE_CLUSTER }) => RING_NODE_CLUSTER));
     expect(clusters.map((names) => [...new Set(names)])).toEqual([['picl-idp-prod'], ['picl-idp-loadtest']]);
   });
 
-  test('give the witness one replica of claims, and every other data centre three of everything', () => {
+  test('give the witness one replica of claims, and other data centers three replicas of all data', () => {
     expect(
       settings(PROD).map(
         (one) => `${one['RING_NODE_DATA_CENTRE']} ${one['RING_NODE_HOLDS']} ${one['RING_NODE_REPLICATION_FACTOR']}`,
@@ -159,9 +164,9 @@ describe('the settings of the ring', () => {
   });
 });
 
-describe('a ring node takes what is its own, and', () => {
+describe('Cassandra node permissions', () => {
   test.each(ALL_NODES)(
-    '$label attaches its volume and its interface to its own machine',
+    '$label can attach its volume and interface to its own instance',
     ({ environment, region, node }) => {
       for (const { action, id, kind } of attachments(node)) {
         const resource = `arn:aws:ec2:${region}:${environment.account}:${kind}/${id}`;
@@ -174,7 +179,7 @@ describe('a ring node takes what is its own, and', () => {
     },
   );
 
-  test.each(ALL_NODES)('$label attaches nothing of another node, and nothing to another machine', (place) => {
+  test.each(ALL_NODES)("$label cannot attach another node's resources, or attach to another instance", (place) => {
     const { environment, region, node } = place;
     const { role } = node;
     const others = ALL_NODES.map((other) => other.node).filter(
@@ -193,17 +198,21 @@ describe('a ring node takes what is its own, and', () => {
     expect(mayDo(role, instance(environment.account, region, 'ec2:AttachVolume'))).toBe(false);
   });
 
-  test.each(ALL_NODES)('$label reads its own secret and no other one', ({ environment, region, node }) => {
-    const arn = (name: string) =>
-      `arn:aws:secretsmanager:${region}:${environment.account}:secret:picl-idp/${environment.name}/${name}-AbCdEf`;
-    const reads = (name: string) => mayDo(node.role, { action: 'secretsmanager:GetSecretValue', resource: arn(name) });
-    expect(reads(`ring-node/${node.name}`)).toBe(true);
-    const others = ALL_NODES.map((other) => other.node.name).filter((name) => name !== node.name);
-    const forbidden = [...others.map((name) => `ring-node/${name}`), 'ring-authority/nodes', 'ring-role/operator'];
-    expect([...forbidden, 'sealing-keyring', 'idp-key-set'].filter(reads)).toEqual([]);
-  });
+  test.each(ALL_NODES)(
+    "$label can read its own secret, but not other nodes' or services' secrets",
+    ({ environment, region, node }) => {
+      const arn = (name: string) =>
+        `arn:aws:secretsmanager:${region}:${environment.account}:secret:picl-idp/${environment.name}/${name}-AbCdEf`;
+      const reads = (name: string) =>
+        mayDo(node.role, { action: 'secretsmanager:GetSecretValue', resource: arn(name) });
+      expect(reads(`ring-node/${node.name}`)).toBe(true);
+      const others = ALL_NODES.map((other) => other.node.name).filter((name) => name !== node.name);
+      const forbidden = [...others.map((name) => `ring-node/${name}`), 'ring-authority/nodes', 'ring-role/operator'];
+      expect([...forbidden, 'sealing-keyring', 'idp-key-set'].filter(reads)).toEqual([]);
+    },
+  );
 
-  test.each(ALL_NODES)('$label uses the key through EC2 alone', ({ region, node }) => {
+  test.each(ALL_NODES)('$label can use the KMS key only through EC2', ({ region, node }) => {
     const [key] = resourcesIn(node.stack, 'AWS::KMS::Key');
     const resource = node.inRoles({ 'Fn::GetAtt': [key?.id ?? '', 'Arn'] });
     const grants = (context: Record<string, string>) =>
@@ -216,22 +225,22 @@ describe('a ring node takes what is its own, and', () => {
   });
 });
 
-describe('what is kept', () => {
+describe('retention', () => {
   const KEPT = ['AWS::EC2::Volume', 'AWS::EC2::NetworkInterface', 'AWS::KMS::Key', 'AWS::Backup::BackupVault'];
   const policies = (environment: typeof PROD) =>
     REGIONS.filter((one) => one.environment === environment).flatMap(({ stack }) =>
       KEPT.flatMap((type) => resourcesIn(stack, type)).map(({ DeletionPolicy }) => DeletionPolicy),
     );
 
-  test('of prod stays when its stack goes: 7 volumes, 7 interfaces, 3 keys and 2 vaults', () => {
+  test('prod retains 7 volumes, 7 interfaces, 3 keys and 2 vaults on stack deletion', () => {
     expect(policies(PROD)).toEqual(Array(19).fill('Retain'));
   });
 
-  test('of loadtest goes with its stack: 6 volumes, 6 interfaces and 2 keys', () => {
+  test('loadtest deletes its 6 volumes, 6 interfaces and 2 keys with their stacks', () => {
     expect(policies(LOADTEST)).toEqual(Array(14).fill('Delete'));
   });
 
-  test('in prod is behind groups that refuse to be deleted, and in loadtest is not', () => {
+  test('Auto Scaling groups have deletion protection in prod, but not in loadtest', () => {
     const protections = (environment: typeof PROD) =>
       REGIONS.filter((one) => one.environment === environment)
         .flatMap(({ stack }) => resourcesIn(stack, 'AWS::AutoScaling::AutoScalingGroup'))
@@ -253,10 +262,10 @@ describe('a new release', () => {
   const changedOf = (environment: typeof PROD) =>
     REGIONS.filter((one) => one.environment === environment).map(({ stack }) => changedIn(stack));
 
-  test('changes nothing of the data in prod, where each node names its own image', () =>
+  test("does not change prod's data stacks, whose nodes pin their images", () =>
     expect(changedOf(PROD)).toEqual([[], [], []]));
 
-  test('changes launch templates alone in loadtest', () =>
+  test('changes only the launch templates in loadtest', () =>
     expect(changedOf(LOADTEST)).toEqual([
       Array(3).fill('AWS::EC2::LaunchTemplate'),
       Array(3).fill('AWS::EC2::LaunchTemplate'),
@@ -285,7 +294,7 @@ function tagOfTemplate({ Properties }: Resource, key: string): string {
   return tag.Value;
 }
 
-/** Resources that bear a tag, and launch templates whose machines' own disks will. */
+/** Returns the resources that have a tag, and the launch templates that would put it on a root volume. */
 function resourcesWithTag({ template }: AssembledStack, tag: string): readonly string[] {
   const [key = '', value] = [tag.slice(0, tag.indexOf('=')), tag.slice(tag.indexOf('=') + 1)];
   return Object.entries(template.Resources)

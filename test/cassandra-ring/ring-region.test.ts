@@ -1,4 +1,6 @@
-/** The ring of a region as a whole: who reaches it, who may use its key, what corrects it, and what is backed up. */
+/**
+ * Tests a region's shared Cassandra resources: security groups, load balancer, KMS key, configuration job and backups.
+ */
 
 import { describe, expect, test } from '@jest/globals';
 import type { AssembledStack } from '../../operator/assembly.ts';
@@ -16,12 +18,12 @@ const LOADTEST_DATA = ['us-east-1', 'us-west-2'].map((region) =>
   stackNamed(`loadtest-${region}-data`, loadtest.stacks),
 );
 
-/** The rules of a group, those of one way. */
+/** Returns a security group's rules in one direction. */
 const rules = (way: 'in' | 'out', { name }: AssembledStack, bearer: string) =>
   rulesOf(name.startsWith('prod-') ? prod : loadtest, name, bearer).filter((rule) => rule.startsWith(way));
 
-describe('who reaches a ring node', () => {
-  test('in prod: the ring at 7000, from the region and the ring subnets of the others; balancer and callers at 9042', () =>
+describe('inbound traffic to Cassandra nodes', () => {
+  test('is allowed from other nodes on port 7000, and from services and the load balancer on 9042', () =>
     expect(rules('in', EAST, 'ring nodes')).toEqual([
       'in 7000 from 10.21.40.0/21',
       'in 7000 from 10.22.40.0/21',
@@ -33,14 +35,14 @@ describe('who reaches a ring node', () => {
       'in 9042 from ring balancer',
     ]));
 
-  test('at the witness: the ring alone', () =>
+  test('is allowed only from other nodes on the witness', () =>
     expect(rules('in', WITNESS, 'ring nodes')).toEqual([
       'in 7000 from 10.20.40.0/21',
       'in 7000 from 10.21.40.0/21',
       'in 7000 from ring nodes',
     ]));
 
-  test("at its machine's other address: nobody", () => {
+  test("is not allowed on the instance's primary interface", () => {
     for (const stack of [EAST, WEST, WITNESS, ...LOADTEST_DATA]) {
       expect(rules('out', stack, 'ring-node machines')).toHaveLength(2);
       expect(rules('in', stack, 'ring-node machines')).toEqual([]);
@@ -48,29 +50,29 @@ describe('who reaches a ring node', () => {
   });
 });
 
-describe('whom a ring node calls', () => {
-  test('from its own address: the ring, on the ways on which the ring calls it', () =>
+describe('outbound traffic from Cassandra nodes', () => {
+  test('goes only to other nodes from the fixed address', () =>
     expect(rules('out', EAST, 'ring nodes')).toEqual([
       'out 7000 to 10.21.40.0/21',
       'out 7000 to 10.22.40.0/21',
       'out 7000 to ring nodes',
     ]));
 
-  test("from its machine's address: AWS and the log routers of its region", () =>
+  test('goes only to VPC endpoints and local log routers from the primary interface', () =>
     expect(rules('out', EAST, 'ring-node machines')).toEqual([
       'out 2514 to prod-us-east-1-logs logs balancer',
       'out 443 to prod-us-east-1-network endpoints of AWS',
     ]));
 
-  test("from the witness's machine: AWS, and the log routers of the primary region by their addresses", () =>
+  test("goes to VPC endpoints and the primary region's log router subnets from the witness", () =>
     expect(rules('out', WITNESS, 'ring-node machines')).toEqual([
       'out 2514 to 10.20.48.0/21',
       'out 443 to prod-us-east-2-network endpoints of AWS',
     ]));
 });
 
-describe('the balancer', () => {
-  test('stands at the literal address of each ring subnet, inside, and refuses to be deleted in prod', () => {
+describe('the load balancer', () => {
+  test('is internal, has a fixed address in each subnet, and has deletion protection in prod', () => {
     const [balancer, ...others] = resourcesIn(EAST, 'AWS::ElasticLoadBalancingV2::LoadBalancer');
     expect(others).toEqual([]);
     const { Scheme, Type, SubnetMappings, LoadBalancerAttributes } = balancer?.Properties ?? {};
@@ -84,7 +86,7 @@ describe('the balancer', () => {
     expect(LoadBalancerAttributes).toContainEqual({ Key: 'load_balancing.cross_zone.enabled', Value: 'true' });
   });
 
-  test("has the nodes' own addresses as targets, and asks each at 8080 whether it is well", () => {
+  test("targets the nodes' fixed addresses and checks their health on port 8080", () => {
     const [targets] = resourcesIn(EAST, 'AWS::ElasticLoadBalancingV2::TargetGroup');
     expect(targets?.Properties).toMatchObject({
       TargetType: 'ip',
@@ -98,14 +100,14 @@ describe('the balancer', () => {
     });
   });
 
-  test('is called ring in the private zone, and the nodes by their names', () => {
+  test('has a private DNS record, as does each node', () => {
     const names = resourcesIn(EAST, 'AWS::Route53::RecordSet').map(({ Properties }) => Properties.Name);
     expect(names.sort()).toEqual(
       ['ring-1', 'ring-2', 'ring-3', 'ring'].map((one) => `${one}.internal.idp.example.org`),
     );
   });
 
-  test('is none at the witness, whose node finds the log routers of the primary region by their name', () => {
+  test("does not exist in the witness region, which has a DNS record for the primary region's log routers", () => {
     expect(resourcesIn(WITNESS, 'AWS::ElasticLoadBalancingV2::LoadBalancer')).toEqual([]);
     const records = resourcesIn(WITNESS, 'AWS::Route53::RecordSet').map(({ Properties }) => [
       Properties.Name,
@@ -118,8 +120,8 @@ describe('the balancer', () => {
   });
 });
 
-describe("the ring's key", () => {
-  test('is renewed, and is in the hands of the account and of Auto Scaling, which grants it to resources of AWS alone', () => {
+describe('the Cassandra KMS key', () => {
+  test('rotates, and admits only the account and Auto Scaling, whose grants are limited to AWS resources', () => {
     const [key, ...others] = resourcesIn(EAST, 'AWS::KMS::Key');
     expect(others).toEqual([]);
     expect(key?.Properties.EnableKeyRotation).toBe(true);
@@ -138,12 +140,12 @@ describe("the ring's key", () => {
     expect(statements[1]?.['Action']).not.toContain('kms:CreateGrant');
   });
 
-  test('has one name in every region, by which another region’s backups ask for it', () => {
+  test('has the same alias in every region, for cross-region backup copies', () => {
     const names = [EAST, WEST, WITNESS].flatMap((one) => resourcesIn(one, 'AWS::KMS::Alias'));
     expect(names.map(({ Properties }) => Properties.AliasName)).toEqual(Array(3).fill('alias/picl-idp/prod/ring'));
   });
 
-  test('and nothing else of the data has a principal that is everybody', () => {
+  test('has no wildcard principal, and neither does any other resource in the data stacks', () => {
     for (const { template } of [EAST, WEST, WITNESS, ...LOADTEST_DATA]) {
       expect(JSON.stringify(template)).toContain('"Principal"');
       expect(JSON.stringify(template)).not.toMatch(/"Principal":("\*"|\{"AWS":("\*"|\["\*"))/);
@@ -151,8 +153,8 @@ describe("the ring's key", () => {
   });
 });
 
-describe('the correction of configuration', () => {
-  test("finds this environment's ring nodes, one at a time, at its time alone, and stops at the first error", () => {
+describe('the configuration association', () => {
+  test("runs only on schedule, on one of the environment's nodes at a time, and stops at the first error", () => {
     const [association] = resourcesIn(EAST, 'AWS::SSM::Association');
     expect(association?.Properties).toMatchObject({
       Targets: [
@@ -172,7 +174,7 @@ describe('the correction of configuration', () => {
     }
   });
 
-  test("runs the node's own program, and touches no service", () => {
+  test('runs only the configuration command, and restarts no service', () => {
     const [document] = resourcesIn(EAST, 'AWS::SSM::Document');
     const [step, ...others] = document?.Properties.Content.mainSteps ?? [];
     expect(others).toEqual([]);
@@ -184,7 +186,7 @@ describe('the correction of configuration', () => {
 });
 
 describe('backups', () => {
-  test('of a serving region of prod are taken each day, kept 35 days, and copied to the other one', () => {
+  test('run daily, are kept for 35 days and are copied to the other serving region', () => {
     const [plan] = resourcesIn(EAST, 'AWS::Backup::BackupPlan');
     const [rule, ...others] = plan?.Properties.BackupPlan.BackupPlanRule ?? [];
     expect(others).toEqual([]);
@@ -202,12 +204,12 @@ describe('backups', () => {
     expect(vault?.Properties.BackupVaultName).toBe('prod-ring');
   });
 
-  test('end in a vault that is locked for as long as the plan keeps them, by a lock that its owners can lift', () => {
+  test('are stored in a vault with a governance-mode lock', () => {
     const [vault] = resourcesIn(EAST, 'AWS::Backup::BackupVault');
     expect(vault?.Properties.LockConfiguration).toEqual({ MinRetentionDays: 7, MaxRetentionDays: 90 });
   });
 
-  test('hold every ring volume of the region and nothing else', () => {
+  test("select exactly the region's Cassandra volumes", () => {
     const [selection] = resourcesIn(EAST, 'AWS::Backup::BackupSelection');
     const [{ ConditionKey, ConditionValue }, ...others] = selection?.Properties.BackupSelection.ListOfTags ?? [];
     expect(others).toEqual([]);
@@ -218,7 +220,7 @@ describe('backups', () => {
     expect(tagged.map(({ Type }) => Type)).toEqual(Array(3).fill('AWS::EC2::Volume'));
   });
 
-  test('are taken by a role that reaches no other volume, key or vault', () => {
+  test('use a role that cannot access other volumes, keys or vaults', () => {
     const role = prod.roles.find(({ stack, description }) => stack === EAST && /snapshots/.test(description));
     if (role === undefined) throw new Error('no role takes snapshots');
     const volume = 'arn:aws:ec2:us-east-1:333333333333:volume/vol-1';
@@ -247,7 +249,7 @@ describe('backups', () => {
     );
   });
 
-  test('are none at the witness, which holds what the others have, and none of a load test', () => {
+  test('are disabled for the witness and for loadtest', () => {
     expect(JSON.stringify(EAST.template)).toContain('picl-idp:backup');
     for (const { template } of [WITNESS, ...LOADTEST_DATA]) {
       expect(Object.values(template.Resources).filter(({ Type }) => Type.startsWith('AWS::Backup::'))).toEqual([]);

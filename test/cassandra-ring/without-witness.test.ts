@@ -1,4 +1,4 @@
-/** prod with a reason in the place of its witness: two regions that know nothing of a third. */
+/** Tests prod's templates with `witness: { none }`. */
 
 import { expect, test } from '@jest/globals';
 import { readTopology, type Topology } from '../../tools/topology/model.ts';
@@ -24,17 +24,17 @@ const dataRegions = ({ stacks }: Topology) =>
 const told = ({ machines }: Topology) =>
   machines.filter(({ role }) => role === 'ring-node').map(({ userData }) => userData.files['ring-node']);
 
-test('no data are in a third region', () => {
+test('no data stack is created in a third region', () => {
   expect(dataRegions(withWitness)).toEqual(['us-east-1', 'us-east-2', 'us-west-2']);
   expect(dataRegions(without)).toEqual(['us-east-1', 'us-west-2']);
 });
 
-test('ring nodes are told the same as beside a witness', () => {
+test('Cassandra nodes have the same settings with and without a witness', () => {
   expect(told(without)).toHaveLength(6);
   expect(told(without)).toEqual(told(withWitness).filter((one) => one?.['RING_NODE_NAME'] !== 'ring-7'));
 });
 
-test('no rule names an address of its region', () => {
+test('no security group rule refers to the witness region', () => {
   const ofWitness = ({ groups }: Topology) =>
     groups
       .flatMap(({ rules }) => rules)

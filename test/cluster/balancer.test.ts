@@ -1,4 +1,4 @@
-/** A balancer: TLS on both sides, and probes that no outage of a neighbour changes. */
+/** Tests the Application Load Balancer construct: listeners, certificate, target groups and attributes. */
 
 import { describe, expect, test } from '@jest/globals';
 import type { Stack } from 'aws-cdk-lib';
@@ -29,7 +29,7 @@ const listeners = (stack: Stack) =>
   resourcesIn(stack, 'AWS::ElasticLoadBalancingV2::Listener').map(({ Properties }) => Properties);
 
 describe('listeners', () => {
-  test('a public balancer sends HTTP to HTTPS for good, and forwards HTTPS', () =>
+  test('a public load balancer redirects HTTP with a 301 and forwards HTTPS', () =>
     expect(listeners(open)).toMatchObject([
       {
         Port: 80,
@@ -41,24 +41,24 @@ describe('listeners', () => {
       { Port: 443, Protocol: 'HTTPS', DefaultActions: [{ Type: 'forward' }] },
     ]));
 
-  test('an internal balancer has no listener without TLS', () =>
+  test('an internal load balancer has only an HTTPS listener', () =>
     expect(listeners(inside).map(({ Port, Protocol }) => [Port, Protocol])).toEqual([[443, 'HTTPS']]));
 
   test.each([
     ['public', open],
     ['internal', inside],
-  ] as const)('a %s one speaks no TLS older than 1.2', (_, stack) =>
+  ] as const)('the %s load balancer requires TLS 1.2 or later', (_, stack) =>
     expect(listeners(stack).find(({ Port }) => Port === 443)?.SslPolicy).toBe(
       'ELBSecurityPolicy-TLS13-1-2-Res-PQ-2025-09',
     ),
   );
 
-  test('an internal one has no address on the internet', () =>
+  test('an internal load balancer is not internet-facing', () =>
     expect(onlyIn(inside, 'AWS::ElasticLoadBalancingV2::LoadBalancer').Properties.Scheme).toBe('internal'));
 });
 
-describe('its certificate', () => {
-  test('names all the names, each proven in the public zone', () =>
+describe('the certificate', () => {
+  test('covers all domain names and validates each in the public zone', () =>
     expect(onlyIn(open, 'AWS::CertificateManager::Certificate').Properties).toMatchObject({
       DomainName: 'accounts.idp.example.org',
       SubjectAlternativeNames: ['us-east-1.accounts.idp.example.org'],
@@ -69,7 +69,7 @@ describe('its certificate', () => {
       ],
     }));
 
-  test('of one name has no other name', () =>
+  test('has no alternative names if there is only one domain name', () =>
     expect(onlyIn(inside, 'AWS::CertificateManager::Certificate').Properties).not.toHaveProperty(
       'SubjectAlternativeNames',
     ));
@@ -77,16 +77,16 @@ describe('its certificate', () => {
 
 describe.each([
   ['clients', ({ id }: { readonly id: string }) => !id.includes('Heartbeat')],
-  ['those who ask whether the region is well', ({ id }: { readonly id: string }) => id.includes('Heartbeat')],
-] as const)('machines behind it, for %s', (_, isOfGroup) => {
+  ['Route 53 health checks', ({ id }: { readonly id: string }) => id.includes('Heartbeat')],
+] as const)('the target group for %s', (_, isOfGroup) => {
   const groups = resourcesIn(open, 'AWS::ElasticLoadBalancingV2::TargetGroup').filter(isOfGroup);
   const targets = groups[0]?.Properties ?? {};
 
-  test('are one group', () => expect(groups).toHaveLength(1));
+  test('exists once', () => expect(groups).toHaveLength(1));
 
-  test('are spoken to by TLS', () => expect(targets).toMatchObject({ Protocol: 'HTTPS', Port: 8443 }));
+  test('uses HTTPS', () => expect(targets).toMatchObject({ Protocol: 'HTTPS', Port: 8443 }));
 
-  test('are asked for /__lbheartbeat__ only, which knows nothing of the store', () =>
+  test('checks /__lbheartbeat__, which does not depend on the database', () =>
     expect(targets).toMatchObject({
       HealthCheckProtocol: 'HTTPS',
       HealthCheckPath: '/__lbheartbeat__',
@@ -96,14 +96,14 @@ describe.each([
       UnhealthyThresholdCount: 2,
     }));
 
-  test('that leave may finish for thirty seconds, as long as services take to stop', () =>
+  test("drains for 30 seconds, matching the services' shutdown time", () =>
     expect(attributesOf(targets['TargetGroupAttributes'])).toMatchObject({
       'deregistration_delay.timeout_seconds': '30',
     }));
 });
 
-describe('answers to those who ask whether the region is well', () => {
-  test('are counted apart from those to clients, so that a store that is away does not look like errors of people', () =>
+describe('Route 53 health checks', () => {
+  test('use a separate target group, so that their failures do not count as client errors', () =>
     expect(onlyIn(open, 'AWS::ElasticLoadBalancingV2::ListenerRule').Properties).toMatchObject({
       Conditions: [{ Field: 'path-pattern', PathPatternConfig: { Values: ['/__heartbeat__'] } }],
       Actions: [
@@ -111,27 +111,27 @@ describe('answers to those who ask whether the region is well', () => {
       ],
     }));
 
-  test('have no rule inside, where nobody asks from the internet', () => {
+  test('have no listener rule on an internal load balancer', () => {
     expect(resourcesIn(inside, 'AWS::ElasticLoadBalancingV2::ListenerRule')).toEqual([]);
     expect(resourcesIn(inside, 'AWS::ElasticLoadBalancingV2::TargetGroup')).toHaveLength(1);
   });
 });
 
-describe('the balancer itself', () => {
+describe('the load balancer', () => {
   const attributes = attributesOf(
     onlyIn(open, 'AWS::ElasticLoadBalancingV2::LoadBalancer').Properties.LoadBalancerAttributes,
   );
 
-  test('adds who called to what the caller said of others, and drops headers that are none', () =>
+  test('appends the client address to X-Forwarded-For and drops invalid headers', () =>
     expect(attributes).toMatchObject({
       'routing.http.xff_header_processing.mode': 'append',
       'routing.http.drop_invalid_header_fields.enabled': 'true',
     }));
 
-  test('keeps no log of whole URLs', () =>
+  test('has no access logs, which would contain full URLs', () =>
     expect(Object.keys(attributes).filter((key) => key.startsWith('access_logs'))).toEqual([]));
 
-  test('is protected where its environment keeps data, and only there', () => {
+  test('has deletion protection only if requested', () => {
     const free = stackWith({ deletionProtection: false });
     expect(attributes['deletion_protection.enabled']).toBe('true');
     expect(

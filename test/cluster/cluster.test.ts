@@ -1,4 +1,4 @@
-/** A cluster: machines that come and go by themselves, behind a balancer of their own. */
+/** Tests the service cluster construct: instances, rolling deploys, scaling and permissions. */
 
 import { describe, expect, test } from '@jest/globals';
 import type { Stack } from 'aws-cdk-lib';
@@ -29,16 +29,16 @@ const keysigners = stackWith(KEYSIGNER);
 const group = onlyIn(webheads, 'AWS::AutoScaling::AutoScalingGroup');
 const template = onlyIn(webheads, 'AWS::EC2::LaunchTemplate').Properties.LaunchTemplateData;
 
-describe('its machines', () => {
-  test('are replaced when their balancer calls them unhealthy, and are given three minutes to start', () =>
+describe('instances', () => {
+  test('use ELB health checks with a three-minute grace period', () =>
     expect(group.Properties).toMatchObject({ HealthCheckType: 'ELB', HealthCheckGracePeriod: 180 }));
 
-  test('are as many as stand there at least and at most, and a deploy sets no number between', () => {
+  test('have a minimum and maximum count, and no desired capacity that a deploy would reset', () => {
     expect(group.Properties).toMatchObject({ MinSize: '3', MaxSize: '9' });
     expect(group.Properties).not.toHaveProperty('DesiredCapacity');
   });
 
-  test('stand in every zone, in subnets of their own', () => {
+  test('run in dedicated subnets in every zone', () => {
     const { VPCZoneIdentifier: subnets } = group.Properties;
     const cidrs = subnets.map(
       ({ 'Fn::GetAtt': [id] }: { 'Fn::GetAtt': [string] }) =>
@@ -47,7 +47,7 @@ describe('its machines', () => {
     expect(cidrs).toEqual(['10.20.8.0/24', '10.20.9.0/24', '10.20.10.0/24']);
   });
 
-  test('answer metadata to signed requests only, have no key pair, and an encrypted disk', () => {
+  test('require IMDSv2, have no key pair and use an encrypted root volume', () => {
     expect(template.MetadataOptions).toEqual({
       HttpEndpoint: 'enabled',
       HttpTokens: 'required',
@@ -59,7 +59,7 @@ describe('its machines', () => {
 
   test('have no public address', () => expect(template).not.toHaveProperty('NetworkInterfaces'));
 
-  test('are told their role and settings in a script that can be read', () => {
+  test('get their role and settings from a plain-text user data script', () => {
     const script = scriptOf(template.UserData);
     expect(script).toMatch(
       /^#!\/bin\/sh\nset -eu\ncat > \/etc\/picl-idp\/webhead\.env <<'END'\nAWS_REGION=us-east-1\n/,
@@ -72,19 +72,19 @@ describe('its machines', () => {
 describe('a new release', () => {
   const { Strategy: strategy, Preferences: preferences } = group.UpdatePolicy.AutoScalingInstanceRefresh;
 
-  test('replaces machines without ever having fewer than before', () => {
+  test('replaces instances without reducing capacity', () => {
     expect(strategy).toBe('Rolling');
     expect(preferences).toMatchObject({ MinHealthyPercentage: 100, MaxHealthyPercentage: 134, SkipMatching: true });
   });
 
-  test('asks no alarm: one that rings would stop the release that ends it, and the way back', () => {
+  test('monitors no alarm, because a firing alarm would block fixes and rollbacks', () => {
     expect(preferences).not.toHaveProperty('AlarmSpecification');
     expect(resourcesIn(webheads, 'AWS::CloudWatch::Alarm')).toEqual([]);
   });
 });
 
 describe('load', () => {
-  test('adds webheads while they are half busy', () =>
+  test('scales webheads to a CPU target of 50 percent', () =>
     expect(onlyIn(webheads, 'AWS::AutoScaling::ScalingPolicy').Properties).toMatchObject({
       PolicyType: 'TargetTrackingScaling',
       TargetTrackingConfiguration: {
@@ -93,14 +93,15 @@ describe('load', () => {
       },
     }));
 
-  test('adds no keysigner', () => expect(resourcesIn(keysigners, 'AWS::AutoScaling::ScalingPolicy')).toEqual([]));
+  test('does not scale keysigners', () =>
+    expect(resourcesIn(keysigners, 'AWS::AutoScaling::ScalingPolicy')).toEqual([]));
 });
 
 describe('keysigners', () => {
   const [{ PolicyDocument: document } = { PolicyDocument: { Statement: [] } }] = onlyIn(keysigners, 'AWS::IAM::Role')
     .Properties.Policies;
 
-  test('let no operator open a session: they may read three secrets, and what all machines send lines with', () =>
+  test('have no SSM permissions, and can read only three secrets and the log agent certificate', () =>
     expect(document.Statement).toEqual([
       {
         Effect: 'Allow',
@@ -118,7 +119,7 @@ describe('keysigners', () => {
       },
     ]));
 
-  test('are reached by their balancer only, and reach the endpoints of AWS only', () => {
+  test('accept traffic only from their load balancer, and can reach only VPC endpoints', () => {
     const ingress = resourcesIn(keysigners, 'AWS::EC2::SecurityGroupIngress').filter(({ Properties }) =>
       Properties.GroupId['Fn::GetAtt'][0].includes('MachinesGroup'),
     );
@@ -133,18 +134,18 @@ describe('keysigners', () => {
     ).toEqual([[443, expect.stringMatching(/^Endpoints/)]]);
   });
 
-  test('have a name in the private zone, which webheads have not', () => {
+  test('have a private DNS record, unlike webheads', () => {
     expect(onlyIn(keysigners, 'AWS::Route53::RecordSet').Properties.Name).toBe('keysigner.internal.idp.example.org');
     expect(resourcesIn(webheads, 'AWS::Route53::RecordSet')).toEqual([]);
   });
 });
 
-test('webheads let operators open sessions', () => {
+test('webheads allow SSM sessions', () => {
   const actions = JSON.stringify(onlyIn(webheads, 'AWS::IAM::Role').Properties.Policies);
   expect(actions).toContain('ssmmessages:OpenDataChannel');
 });
 
-test('a new cluster is a few lines: the token server has its place in the network plan', () => {
+test('a plan is enough to create a new public cluster with its certificate', () => {
   const stack = stackIn(PROD, REGION);
   const network = new RegionNetwork(stack, 'Network', { environment: PROD, region: REGION, natGateways: 'one' });
   const endpoints = new SecurityGroup(stack, 'Endpoints', { vpcId: network.vpcId, name: 'endpoints' });
@@ -171,13 +172,13 @@ test('a new cluster is a few lines: the token server has its place in the networ
   expect(onlyIn(stack, 'AWS::CertificateManager::Certificate').Properties.DomainName).toBe('token.idp.example.org');
 });
 
-describe('it refuses', () => {
-  test('subnets that its region does not have', () =>
+describe('the construct rejects', () => {
+  test('a subnet kind that the region does not have', () =>
     expect(() => stackWith({ ...KEYSIGNER, subnets: 'box' })).toThrow(
       new RangeError('us-east-1 has no box subnet in us-east-1a'),
     ));
 
-  test('a setting that user data cannot hold', () =>
+  test('a setting value that is unsafe in user data', () =>
     expect(() => stackWith({ ...KEYSIGNER, settings: { KEYSIGNER_DOMAIN: 'a\nb' } })).toThrow(
       /^KEYSIGNER_DOMAIN: got "a\nb"/,
     ));

@@ -1,4 +1,4 @@
-/** What faces the internet: names that lead to a well region, a firewall that spares who must be spared, mail that hears of its bounces. */
+/** Tests the internet-facing constructs: public DNS, WAF and SES. */
 
 import { STATUS_CODES } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
@@ -11,7 +11,7 @@ import { onlyIn, PROD, regionOf, resourcesIn, stackIn } from '../support/constru
 
 const REGION = regionOf(PROD, 1);
 
-describe('public names', () => {
+describe('public DNS', () => {
   const stack = stackIn(PROD, REGION);
   const balancer = { dnsName: 'balancer.example', hostedZoneId: 'Z1' } as Balancer;
   const names = new PublicNames(stack, 'Names', {
@@ -22,7 +22,7 @@ describe('public names', () => {
   });
   const nearest = onlyIn(stack, 'AWS::Route53::RecordSet', 'NamesNearest').Properties;
 
-  test('the common name leads to the nearest region that is well', () => {
+  test('the shared name routes to the nearest healthy region', () => {
     expect(nearest).toMatchObject({
       Name: 'accounts.idp.example.org',
       HostedZoneId: 'Z0PROD789ABCDEFGHIJK',
@@ -37,14 +37,14 @@ describe('public names', () => {
     expect(names.healthCheckId).toMatch(/Token/);
   });
 
-  test("the region's own name always leads there, so that its check can see it come back", () => {
+  test('the regional name always resolves, so that the health check can detect recovery', () => {
     const regional = onlyIn(stack, 'AWS::Route53::RecordSet', 'NamesRegional').Properties;
     expect(regional.Name).toBe('us-west-2.accounts.idp.example.org');
     expect(regional).not.toHaveProperty('HealthCheckId');
     expect(regional.AliasTarget.EvaluateTargetHealth).toBe(false);
   });
 
-  test('the check asks over HTTPS, with the name, whether the whole region is well', () =>
+  test('the health check requests /__heartbeat__ over HTTPS with SNI', () =>
     expect(onlyIn(stack, 'AWS::Route53::HealthCheck').Properties.HealthCheckConfig).toEqual({
       Type: 'HTTPS',
       FullyQualifiedDomainName: 'us-west-2.accounts.idp.example.org',
@@ -56,7 +56,7 @@ describe('public names', () => {
     }));
 });
 
-describe('the firewall', () => {
+describe('the web ACL', () => {
   function firewall(spared: readonly string[]) {
     const stack = stackIn(PROD, REGION);
     new Firewall(stack, 'Firewall', {
@@ -73,9 +73,9 @@ describe('the firewall', () => {
   const acl = onlyIn(stack, 'AWS::WAFv2::WebACL').Properties;
   const [rate, list] = acl.Rules;
 
-  test('lets requests through unless a rule says no', () => expect(acl.DefaultAction).toEqual({ Allow: {} }));
+  test('allows requests by default', () => expect(acl.DefaultAction).toEqual({ Allow: {} }));
 
-  test('tells an address that asks too often to wait, in the words of the service', () => {
+  test("rate-limits each address with a 429 in the service's error format", () => {
     const { CustomResponse: answer } = rate.Action.Block;
     expect(answer).toMatchObject({ ResponseCode: 429, ResponseHeaders: [{ Name: 'Retry-After', Value: '300' }] });
     const { errno, statusCode } = SERVICE_ERRORS.TOO_MANY_REQUESTS;
@@ -89,7 +89,7 @@ describe('the firewall', () => {
     });
   });
 
-  test('counts no health check', () =>
+  test('exempts health checks from the rate limit', () =>
     expect(rate.Statement.RateBasedStatement.ScopeDownStatement).toEqual({
       NotStatement: {
         Statement: {
@@ -103,7 +103,7 @@ describe('the firewall', () => {
       },
     }));
 
-  test('counts no request of our own generators, address by address', () => {
+  test("exempts the load generators' addresses from the rate limit", () => {
     const withGenerators = firewall(['192.0.2.1', '192.0.2.2']);
     const set = onlyIn(withGenerators, 'AWS::WAFv2::IPSet');
     expect(set.Properties.Addresses).toEqual(['192.0.2.1/32', '192.0.2.2/32']);
@@ -115,27 +115,26 @@ describe('the firewall', () => {
     });
   });
 
-  test('spares nobody where there are no generators', () =>
-    expect(resourcesIn(stack, 'AWS::WAFv2::IPSet')).toEqual([]));
+  test('has no IP set if there are no generators', () => expect(resourcesIn(stack, 'AWS::WAFv2::IPSet')).toEqual([]));
 
-  test('turns away addresses that AWS knows for attacks', () =>
+  test("applies AWS's IP reputation list", () =>
     expect(list.Statement.ManagedRuleGroupStatement).toEqual({
       VendorName: 'AWS',
       Name: 'AWSManagedRulesAmazonIpReputationList',
     }));
 
-  test('keeps a log of what it blocked only, without queries and authorizations', () => {
+  test('logs only blocked requests, and redacts query strings and Authorization headers', () => {
     const { RedactedFields, LoggingFilter } = onlyIn(stack, 'AWS::WAFv2::LoggingConfiguration').Properties;
     expect(RedactedFields).toEqual([{ QueryString: {} }, { SingleHeader: { Name: 'authorization' } }]);
     expect(LoggingFilter).toMatchObject({ DefaultBehavior: 'DROP', Filters: [{ Behavior: 'KEEP' }] });
   });
 
-  test('keeps no samples, which would show whole requests', () => {
+  test('disables request sampling, which would expose full requests', () => {
     const visibilities = [acl.VisibilityConfig, rate.VisibilityConfig, list.VisibilityConfig];
     expect(visibilities.map(({ SampledRequestsEnabled }) => SampledRequestsEnabled)).toEqual([false, false, false]);
   });
 
-  test('keeps its log for a week, under a key of its own that only this log may use', () => {
+  test('keeps its log for a week, encrypted with a dedicated KMS key', () => {
     const { KmsKeyId, ...log } = onlyIn(stack, 'AWS::Logs::LogGroup').Properties;
     const key = onlyIn(stack, 'AWS::KMS::Key');
     expect(log).toEqual({ LogGroupName: 'aws-waf-logs-prod-accounts', RetentionInDays: 7 });
@@ -157,7 +156,7 @@ describe('mail', () => {
   new Mail(stack, 'Mail', { environment: PROD, region: REGION });
   const identity = onlyIn(stack, 'AWS::SES::EmailIdentity');
 
-  test("is sent as the operator's domain, signed with a key of 2048 bits", () =>
+  test("is sent from the environment's domain with a 2048-bit DKIM key", () =>
     expect(identity.Properties).toMatchObject({
       EmailIdentity: 'idp.example.org',
       DkimAttributes: { SigningEnabled: true },
@@ -173,13 +172,13 @@ describe('mail', () => {
     ]);
   });
 
-  test('leaves only over TLS, and not to addresses that bounced or complained', () =>
+  test('requires TLS and suppresses addresses that bounced or complained', () =>
     expect(onlyIn(stack, 'AWS::SES::ConfigurationSet').Properties).toMatchObject({
       DeliveryOptions: { TlsPolicy: 'REQUIRE' },
       SuppressionOptions: { SuppressedReasons: ['BOUNCE', 'COMPLAINT'] },
     }));
 
-  test('tells of bounces and complaints by a topic, into a queue', () => {
+  test('publishes bounces and complaints through SNS to an SQS queue', () => {
     expect(onlyIn(stack, 'AWS::SES::ConfigurationSetEventDestination').Properties.EventDestination).toMatchObject({
       Enabled: true,
       MatchingEventTypes: ['bounce', 'complaint'],
@@ -190,7 +189,7 @@ describe('mail', () => {
     });
   });
 
-  test('what dbwriters could not handle five times waits aside, both for two weeks', () => {
+  test('moves notifications to a dead-letter queue after five attempts, and retains both queues for two weeks', () => {
     expect(onlyIn(stack, 'AWS::SQS::Queue', 'MailBounceQueue').Properties).toMatchObject({
       RedrivePolicy: {
         deadLetterTargetArn: 'arn:aws:sqs:us-west-2:333333333333:prod-mail-bounces-dead',
@@ -204,7 +203,7 @@ describe('mail', () => {
     });
   });
 
-  test('only the topic may put into the queue, only SES may tell the topic, and nobody without TLS', () => {
+  test('allows only SES to publish and only the topic to enqueue, and requires TLS', () => {
     const policies = [...resourcesIn(stack, 'AWS::SQS::QueuePolicy'), ...resourcesIn(stack, 'AWS::SNS::TopicPolicy')];
     const statements = policies.flatMap(({ Properties }) => Properties.PolicyDocument.Statement);
     const allows = statements.filter(({ Effect }) => Effect === 'Allow');

@@ -1,4 +1,4 @@
-/** Generators, and the sink that the mails of a load test end in. */
+/** Tests the load generators, their rate limit exemptions and the mail sink. */
 
 import { describe, expect, test } from '@jest/globals';
 import { readMailSinkConfig } from '../../app/mail/sink/config.ts';
@@ -15,13 +15,13 @@ const topology = sharedTopology('loadtest');
 const stack = stackNamed(STACK, topology.stacks);
 
 describe('the generators', () => {
-  test('are none until an operator raises their group, and a deploy never changes how many there are', () => {
+  test('start with no instances, and a deploy never changes their count', () => {
     const { MinSize, MaxSize, ...others } = machinesOf('loadtest generator').Properties;
     expect([MinSize, MaxSize]).toEqual(['0', '5']);
     expect(others).not.toHaveProperty('DesiredCapacity');
   });
 
-  test('call the internet, AWS, the inbox and the log routers, and take no call', () =>
+  test('can reach the internet, AWS, the inbox and the log routers, and accept no inbound traffic', () =>
     expect(rulesOf(topology, STACK, 'generator machines')).toEqual([
       'out 2514 to loadtest-us-east-1-logs logs balancer',
       'out 443 to 0.0.0.0/0',
@@ -29,7 +29,7 @@ describe('the generators', () => {
       'out 8025 to mail balancer',
     ]));
 
-  test('are refused to an environment that has none', () => {
+  test('cannot be created for an environment that does not configure them', () => {
     const { scope, ...props } = logsAlone(PROD, regionOf(PROD, 0));
     expect(() => new GeneratorsStack(scope, props)).toThrow(new RangeError('prod has no generators'));
   });
@@ -73,14 +73,14 @@ describe('the per-address limits', () => {
 });
 
 describe('the mail sink', () => {
-  test('stands at the address that the dbwriters of every region send mail to', () => {
+  test('has the address that dbwriters in every region use as their SMTP host', () => {
     const [first] = onlyIn(stack, 'AWS::ElasticLoadBalancingV2::LoadBalancer').Properties.SubnetMappings;
     expect(first.PrivateIPv4Address).toBe('10.40.80.10');
     const hosts = LOADTEST.regions.map((region) => dbwriterPlan(LOADTEST, region).settings['DBWRITER_SMTP_HOST']);
     expect(hosts).toEqual(['10.40.80.10', '10.40.80.10']);
   });
 
-  test('takes mail from dbwriters only, and shows it to generators only', () =>
+  test('accepts SMTP only from dbwriters, and inbox requests only from generators', () =>
     expect(rulesOf(topology, STACK, 'mail balancer')).toEqual([
       'in 2525 from 10.40.24.0/21',
       'in 2525 from 10.41.24.0/21',
@@ -89,13 +89,13 @@ describe('the mail sink', () => {
       'out 8025 to mail sink machines',
     ]));
 
-  test('lets no mail out: it reaches AWS and the log routers, and nothing else', () =>
+  test('can reach only VPC endpoints and the log routers, so no email can leave', () =>
     expect(rulesOf(topology, STACK, 'mail sink machines').filter((rule) => rule.startsWith('out'))).toEqual([
       'out 2514 to loadtest-us-east-1-logs logs balancer',
       'out 443 to loadtest-us-east-1-network endpoints of AWS',
     ]));
 
-  test('is told what its own schema asks for', () => {
+  test('has valid settings', () => {
     const [sink, ...others] = topology.machines.filter(({ role }) => role === 'mail-sink');
     expect(others).toEqual([]);
     expect(readMailSinkConfig(sink?.userData.files['mail-sink'] ?? {})).toEqual({
@@ -106,7 +106,7 @@ describe('the mail sink', () => {
     });
   });
 
-  test('is one machine at most, so that no mail is in another one', () => {
+  test('never has more than one instance, so all email is in one place', () => {
     const { Properties, UpdatePolicy } = machinesOf('loadtest mail-sink');
     expect([Properties.MinSize, Properties.MaxSize]).toEqual(['1', '1']);
     expect(UpdatePolicy).toMatchObject({
@@ -118,7 +118,7 @@ describe('the mail sink', () => {
     expect(() => mailSinkAddress({ ...LOADTEST, regions: [] })).toThrow(new RangeError('loadtest has no region')));
 });
 
-test('both let operators open sessions and read what they send lines with; a generator reads what it vouches for users with', () => {
+test('both roles allow SSM sessions and read the log agent certificate, and generators also read their signing key', () => {
   const roles = topology.roles.filter((role) => role.stack.name === STACK);
   const read = roles.map(({ statements }) => {
     const actions = statements.flatMap((statement) => statement.actions);

@@ -1,4 +1,4 @@
-/** How far sources are ahead of the images on record, asked of git. */
+/** Tests how git is used to count the commits since the recorded images were baked. */
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -36,7 +36,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(root, { recursive: true }));
 
-test('only commits count that a bake would ship', () => {
+test('counts only commits that change the contents of an image', () => {
   expect(commitsSince(root, first)).toBe(0);
   for (const file of ['docs/page.md', 'lib/image/image-build.ts', 'test/app/a.test.ts']) commit(file);
   expect(commitsSince(root, first)).toBe(0);
@@ -44,13 +44,13 @@ test('only commits count that a bake would ship', () => {
   expect(commitsSince(root, first)).toBe(3);
 });
 
-test('git does not know a commit that it never had, nor any where there is no repository', () => {
+test('returns undefined for an unknown commit or outside a repository', () => {
   expect(commitsSince(root, 'a'.repeat(40))).toBeUndefined();
   expect(commitsSince('/', first)).toBeUndefined();
   expect(committedSources('/')).toBeUndefined();
 });
 
-test('sources have a commit until one of them is changed; a page of the docs is none', () => {
+test('reports HEAD unless image sources have uncommitted changes, ignoring docs', () => {
   const head = commit('app/other.ts');
   write('docs/page.md', 'changed');
   expect(committedSources(root)).toBe(head);
@@ -58,7 +58,7 @@ test('sources have a commit until one of them is changed; a page of the docs is 
   expect(committedSources(root)).toBeUndefined();
 });
 
-test('prod runs the release on record, loadtest what its deploy bakes', () => {
+test('reports release lag only for an environment that has a recorded image', () => {
   const image = {
     contentHash: 'a'.repeat(64),
     owner: PROD.account,

@@ -1,4 +1,4 @@
-/** The templates by which images come to be: asked what happens to an image when its content changes, and when its stack goes. */
+/** Tests the Image Builder templates, including what happens when an image changes or its stack is deleted. */
 
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -30,7 +30,7 @@ function templateOf(fill: Fill, account = '222222222222'): Template {
   return Template.fromStack(stack);
 }
 const made = new Map<string, Template>();
-/** Templates are only read, so that each is made once. */
+/** Caches templates, which the tests never modify. */
 function once(key: string, make: () => Template): Template {
   const template = made.get(key) ?? make();
   made.set(key, template);
@@ -48,7 +48,7 @@ const piped = (image: MachineImage) =>
 const resourcesOf = (template: Template, type: string) => Object.entries(template.findResources(type));
 
 describe('an image that the deploy bakes', () => {
-  test('is made anew under the same logical id when its content changes, and the old one is left alone', () => {
+  test('keeps its logical id when its content changes, and retains the old image', () => {
     const [[before, old] = [], [after, renewed] = []] = ['a', 'b'].map(
       (digit) => resourcesOf(baked(imagesOf(release(digit)).service), 'AWS::ImageBuilder::Image')[0] ?? [],
     );
@@ -57,7 +57,7 @@ describe('an image that the deploy bakes', () => {
     expect(old).toMatchObject({ UpdateReplacePolicy: 'Retain', DeletionPolicy: 'Delete' });
   });
 
-  test('has a recipe and components that can be replaced, since their names follow their content', () => {
+  test('names its recipe and components by content hash, so that they can be replaced', () => {
     const names = ['a', 'b'].map((digit) => {
       const template = baked(imagesOf(release(digit)).service);
       return {
@@ -68,7 +68,7 @@ describe('an image that the deploy bakes', () => {
     const [one, other] = names;
     expect(one?.recipes).toMatchObject([{ Version: '1.0.x', Name: expect.stringMatching(/-service-[0-9a-f]{16}$/) }]);
     expect(other?.recipes[0]?.['Name']).not.toBe(one?.recipes[0]?.['Name']);
-    // A new release is no new step.
+    // A new release does not change the components.
     expect(other?.components).toEqual(one?.components);
     for (const { Name, Version, Data } of one?.components ?? []) {
       expect(Name).toMatch(/^picl-idp-loadtest-service-[a-z-]+-[0-9a-f]{16}$/);
@@ -77,7 +77,7 @@ describe('an image that the deploy bakes', () => {
     }
   });
 
-  test('changes no template when nothing of it changed but the folder in which its release lies', () => {
+  test("has a template that does not depend on the release's directory", () => {
     const elsewhere = join(folder, 'elsewhere');
     mkdirSync(elsewhere);
     writeFileSync(join(elsewhere, 'commit'), 'another\n');
@@ -85,7 +85,7 @@ describe('an image that the deploy bakes', () => {
     expect(moved.toJSON()).toEqual(baked(imagesOf(release()).service).toJSON());
   });
 
-  test('is written into the parameter that launch templates name, below what Image Builder may write', () => {
+  test('publishes its id in an SSM parameter under /imagebuilder/', () => {
     const image = imagesOf(release()).service;
     baked(image).hasResourceProperties('AWS::ImageBuilder::DistributionConfiguration', {
       Distributions: [
@@ -102,13 +102,13 @@ describe('an image that the deploy bakes', () => {
     });
   });
 
-  test('is exported by no stack', () => {
+  test('is not exported as a stack output', () => {
     const { Outputs = {}, ...rest } = baked(imagesOf(release()).service).toJSON();
     expect(Outputs).toEqual({});
     expect(JSON.stringify(rest)).not.toContain('ImageId');
   });
 
-  test('goes with its stack, snapshots too, unless the environment keeps its data', () => {
+  test('is deleted with its stack, including snapshots, unless the environment keeps data', () => {
     baked(imagesOf(release()).service).hasResource('AWS::ImageBuilder::Image', {
       DeletionPolicy: 'Delete',
       Properties: { DeletionSettings: { ExecutionRole: Match.anyValue() } },
@@ -121,7 +121,7 @@ describe('an image that the deploy bakes', () => {
     });
   });
 
-  test('is trimmed to the last three, by the tag that each image bears, and never when it was launched lately', () => {
+  test('has a tag-based lifecycle policy that keeps the last three images and recently launched ones', () => {
     const template = baked(imagesOf(release()).service);
     template.hasResourceProperties('AWS::ImageBuilder::LifecyclePolicy', {
       PolicyDetails: [
@@ -138,14 +138,14 @@ describe('an image that the deploy bakes', () => {
     });
   });
 
-  test('is started and checked before anything may use it', () =>
+  test('has image tests enabled', () =>
     baked(imagesOf(release()).service).hasResourceProperties('AWS::ImageBuilder::Image', {
       ImageTestsConfiguration: { ImageTestsEnabled: true, TimeoutMinutes: 60 },
     }));
 });
 
-describe('the machine that bakes', () => {
-  test('stands in the subnet and group that it is given, asks metadata by token, and is gone after a failure', () =>
+describe('the build instance', () => {
+  test('uses the given subnet and security group, requires IMDSv2 and is terminated on failure', () =>
     baked(imagesOf(release()).service).hasResourceProperties('AWS::ImageBuilder::InfrastructureConfiguration', {
       SubnetId: NETWORK.subnetId,
       SecurityGroupIds: [NETWORK.securityGroupId],
@@ -154,7 +154,7 @@ describe('the machine that bakes', () => {
       KeyPair: Match.absent(),
     }));
 
-  test('may read the release, that object alone, beside the two policies that Image Builder requires', () => {
+  test("has only Image Builder's two managed policies and read access to the release", () => {
     const template = baked(imagesOf(release()).service);
     const [recipe] = resourcesOf(template, 'AWS::ImageBuilder::ImageRecipe').map(([, { Properties }]) => Properties);
     const taking = recipe?.['Components'].filter(
@@ -189,7 +189,7 @@ describe('the machine that bakes', () => {
     });
   });
 
-  test('leaves an encrypted disk of one size behind, and words that are kept for a month', () => {
+  test('has an encrypted 8 GiB volume, and its logs are kept for 30 days', () => {
     const template = baked(imagesOf(release()).ring);
     template.hasResourceProperties('AWS::ImageBuilder::ImageRecipe', {
       BlockDeviceMappings: [
@@ -205,7 +205,7 @@ describe('the machine that bakes', () => {
     });
   });
 
-  test('logs to a group that no earlier stack had: Image Builder makes a deleted one again when it writes late', () => {
+  test('logs to a group that is unique to the stack, because a late write can recreate a deleted group', () => {
     const [group] = Object.values(baked(imagesOf(release()).ring).findResources('AWS::Logs::LogGroup'));
     const ofStack = { 'Fn::Select': [2, { 'Fn::Split': ['/', { Ref: 'AWS::StackId' }] }] };
     expect(group?.['Properties'].LogGroupName).toEqual({
@@ -216,13 +216,13 @@ describe('the machine that bakes', () => {
   test.each([
     ['baked by a deploy', baked, 'AWS::ImageBuilder::Image'],
     ['baked by a pipeline', piped, 'AWS::ImageBuilder::ImagePipeline'],
-  ] as const)('%s, is not listed by an inventory, which another one could block', (_, templateOf, type) =>
+  ] as const)('collects no inventory metadata for an image %s', (_, templateOf, type) =>
     templateOf(imagesOf(release()).service).hasResourceProperties(type, { EnhancedImageMetadataEnabled: false }),
   );
 });
 
-describe('a pipeline of the release stacks', () => {
-  test('has the name that the release step knows it by, says what it would bake, and bakes nothing by itself', () => {
+describe('a release pipeline', () => {
+  test('has a predictable name, is tagged with its content hash and has no schedule', () => {
     const image = imagesOf(release()).service;
     const template = piped(image);
     const tags = { 'picl-idp:image': 'release-service', 'picl-idp:content-hash': image.contentHash };
@@ -235,7 +235,7 @@ describe('a pipeline of the release stacks', () => {
     template.resourceCountIs('AWS::ImageBuilder::Image', 0);
   });
 
-  test('tags what it bakes so that the record can be verified, and writes no parameter', () => {
+  test('tags its AMIs for verification and writes no SSM parameter', () => {
     const image = imagesOf(release()).ring;
     piped(image).hasResourceProperties('AWS::ImageBuilder::DistributionConfiguration', {
       Distributions: [
@@ -252,7 +252,7 @@ describe('a pipeline of the release stacks', () => {
     });
   });
 
-  test('never trims ring images: a node may need its own, however old, to start again', () => {
+  test('never deletes Cassandra images, because nodes may pin old ones', () => {
     piped(imagesOf(release()).service).resourceCountIs('AWS::ImageBuilder::LifecyclePolicy', 1);
     piped(imagesOf(release()).ring).resourceCountIs('AWS::ImageBuilder::LifecyclePolicy', 0);
   });
@@ -261,10 +261,7 @@ describe('a pipeline of the release stacks', () => {
 test.each([
   ['baked', () => baked(imagesOf(release()).service)],
   ['piped', () => piped(imagesOf(release()).ring)],
-])(
-  'no template of what is %s holds a moving image, a secret, a custom resource or a default network',
-  (_, template) => {
-    const text = JSON.stringify(template().toJSON());
-    expect(text).not.toMatch(/latest|x\.x\.x|Custom::|AWS::Lambda|BEGIN [A-Z ]*PRIVATE KEY|password:|DefaultSubnet/i);
-  },
-);
+])('the %s template has no unpinned image, secret, custom resource or default subnet', (_, template) => {
+  const text = JSON.stringify(template().toJSON());
+  expect(text).not.toMatch(/latest|x\.x\.x|Custom::|AWS::Lambda|BEGIN [A-Z ]*PRIVATE KEY|password:|DefaultSubnet/i);
+});

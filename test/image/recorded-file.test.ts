@@ -1,4 +1,4 @@
-/** Which recorded images stay when a new one comes. */
+/** Tests which recorded images are kept when a new one is added. */
 
 import { expect, test } from '@jest/globals';
 import { imagesOfNodes, type RecordedImage } from '../../regions/baked-images.ts';
@@ -21,10 +21,10 @@ const [one, two, three, four, five] = ['1', '2', '3', '4', '5'].map(imageOf) as 
 test('the newest comes first, and the last three are kept', () =>
   expect(withNewest([four, three, two, one], five, [])).toEqual([five, four, three]));
 
-test('an older one stays while an environment names it in any region', () =>
+test('an older image is kept while any region uses it', () =>
   expect(withNewest([four, three, two, one], five, ['ami-10000001'])).toEqual([five, four, three, one]));
 
-test('one of the same content gives way to the newer', () => {
+test('a new image replaces a record with the same content hash', () => {
   const again = { ...four, amis: { 'us-east-1': 'ami-0000000a' } };
   expect(withNewest([four, three, two], again, [])).toEqual([again, three, two]);
 });

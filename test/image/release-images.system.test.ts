@@ -1,4 +1,7 @@
-/** `npm run release -- bake`, `verify` and `record` as an operator calls them, on a copy of the project. EC2 is moto's, the bake of Image Builder ours. */
+/**
+ * Runs `npm run release -- bake`, `verify` and `record` on a copy of the project, against moto and a fake Image
+ * Builder.
+ */
 
 import { execFile } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -40,7 +43,7 @@ afterAll(async () => {
 });
 
 const { service, ring }: RecordedImages = FIXTURES['recorded-images'];
-/** The images that environments name, under a content that no sources have. */
+/** The images that the environments already use, with a content hash that matches no sources. */
 const STANDING: RecordedImages = {
   service: service.slice(0, 1).map((image) => ({ ...image, contentHash: 'e'.repeat(64) })),
   ring: ring.slice(0, 1).map((image) => ({ ...image, contentHash: 'e'.repeat(64) })),
@@ -64,10 +67,10 @@ const release = (...parameters: string[]) =>
     );
   });
 
-/** What the copy would give. Its steps are those of the project itself, which no test here changes. */
+/** The copy's content hashes. They use the project's build steps, which no test here modifies. */
 const contentHashes = () => currentContentHashes(root);
 
-/** What a bake leaves behind in EC2. */
+/** Registers a tagged AMI, as a bake would. */
 async function registerAmi(region: string, tags: Readonly<Record<string, string>>): Promise<string> {
   const { environment } = moto;
   const credentials = {
@@ -82,7 +85,7 @@ async function registerAmi(region: string, tags: Readonly<Record<string, string>
   return ImageId;
 }
 
-/** Deploys the release stacks, as far as a bake can see. */
+/** Simulates deployed release pipelines. */
 function deployPipelines(hashes: Readonly<Record<'service' | 'ring', string>>): void {
   imageBuilder.begin({
     contentHashOf: (kind) => hashes[kind],
@@ -110,7 +113,7 @@ test(
 );
 
 test(
-  'a bake that fails is told with its reason, and nothing is recorded',
+  'a failed bake is reported with its reason, and nothing is recorded',
   async () => {
     const hashes = contentHashes();
     imageBuilder.begin({
@@ -127,7 +130,7 @@ test(
 );
 
 test(
-  'images are recorded once they are there in every region, whichever calls baked them, and verified then',
+  'images are recorded once all regions have them, even across several runs, and then pass verification',
   async () => {
     const hashes = contentHashes();
     deployPipelines(hashes);
@@ -137,7 +140,7 @@ test(
     expect(first.stdout).toContain('service: recorded\nring: not recorded, since it is not baked in us-east-2 yet\n');
     const second = await release('bake');
     expect(second.code).toBe(0);
-    expect(second.stdout).toMatch(/^us-west-2 service: ami-[0-9a-f]+ is there already$/m);
+    expect(second.stdout).toMatch(/^us-west-2 service: ami-[0-9a-f]+ already exists$/m);
     expect([...imageBuilder.started].sort()).toEqual([
       'us-east-1 ring',
       'us-east-1 service',
@@ -154,10 +157,10 @@ test(
       release: currentRelease(root).id,
     });
     const reads = JSON.parse(readFileSync(join(root, RELEASES, `${currentRelease(root).id}.json`), 'utf8'));
-    // The copy of the project is no checkout, so that no commit is known.
+    // The copy is not a git checkout, so no commit is recorded.
     expect(reads).toEqual(RELEASE_OF_SOURCES);
     expect(Object.keys(ring[0]?.amis ?? {})).toEqual(['us-east-1', 'us-west-2', 'us-east-2']);
-    // The image that ring nodes name, and one to go back to.
+    // The image that Cassandra nodes pin is still recorded.
     expect(ring.slice(1)).toEqual(STANDING.ring);
 
     const verified = await release('verify');
@@ -169,7 +172,7 @@ test(
 );
 
 test(
-  'an image of another content, kind or owner is told by verify with what it must be',
+  'verify reports a wrong content hash, kind or owner with the expected value',
   async () => {
     const tags = { 'picl-idp:image': 'release-ring', 'picl-idp:content-hash': 'b'.repeat(64) };
     const ami = await registerAmi('us-east-1', tags);
@@ -188,7 +191,7 @@ test(
 );
 
 test(
-  'credentials of another account bake nothing',
+  'bake rejects credentials for another account',
   async () => {
     const prod = join(root, 'regions/prod.ts');
     const text = readFileSync(prod, 'utf8');
@@ -197,14 +200,14 @@ test(
     writeFileSync(prod, text);
     expect(refused).toMatchObject({ code: 1, stdout: '' });
     expect(refused.stderr).toContain(
-      `error: credentials must be of account 444444444444, which bakes, got ${ACCOUNT}\n`,
+      `error: credentials must be for the baking account 444444444444, got ${ACCOUNT}\n`,
     );
   },
   SLOW_MS_MAX,
 );
 
 test.each(['app/units/picl-idp-webhead.service', 'app/webhead/main.ts'])(
-  'one changed byte of %s changes both images, and not the record: the images on it are what they were',
+  'changing one byte of %s changes both content hashes, but not the recorded images',
   async (name) => {
     const before = contentHashes();
     const file = join(root, name);
@@ -215,7 +218,7 @@ test.each(['app/units/picl-idp-webhead.service', 'app/webhead/main.ts'])(
     writeFileSync(file, text);
     expect(code).toBe(0);
     expect(stdout).toBe(
-      'nothing to record: a bake records its images; ids of others are given by --service and --ring\n',
+      'nothing to record: `bake` records its own AMIs; pass other AMI ids with --service and --ring\n',
     );
     expect(after.service).not.toBe(before.service);
     expect(after.ring).not.toBe(before.ring);
@@ -225,13 +228,13 @@ test.each(['app/units/picl-idp-webhead.service', 'app/webhead/main.ts'])(
 );
 
 test(
-  'ids that are given by hand come first, and those before them stay',
+  'manually recorded ids are added before the existing records',
   async () => {
     const { service: contentHash } = contentHashes();
     const amis = { 'us-east-1': 'ami-0000000000000aaaa', 'us-west-2': 'ami-0000000000000bbbb' };
     const given = Object.entries(amis).map(([region, ami]) => `${region}=${ami}`);
     const { code, stdout } = await release('record', '--service', ...given);
-    expect({ code, stdout }).toEqual({ code: 0, stdout: 'service: recorded\nring: as before\n' });
+    expect({ code, stdout }).toEqual({ code: 0, stdout: 'service: recorded\nring: unchanged\n' });
     const { id } = currentRelease(root);
     expect(recorded()).toEqual({
       service: [{ contentHash, owner: ACCOUNT, amis, release: id }, ...STANDING.service],
@@ -265,14 +268,14 @@ test('the placeholders of a released record are dropped by the first real images
 test.each([
   [['record', '--ring', 'us-east-1=ami-00000000000000e02'], 'ami-00000000000000e02 is a placeholder, not an image.'],
   [['record', '--service', 'us-east-1'], 'It must be REGION=AMI, for example us-east-1=ami-0123456789abcdef0.'],
-  [['record', '--service', 'us-east-1=ami-00000000', 'us-east-1=ami-00000001'], 'It gives us-east-1 twice.'],
+  [['record', '--service', 'us-east-1=ami-00000000', 'us-east-1=ami-00000001'], 'us-east-1 is given twice.'],
   [
     ['record', '--service', 'us-east-1=ami-00000000'],
     'error: --service must be given once for each of us-east-1, us-west-2; got us-east-1',
   ],
   [['bake', '--region', 'moon'], 'error: --region must be among us-east-1, us-west-2, us-east-2; got moon'],
 ])(
-  '%p is refused, and the record stays as it is',
+  '%p is rejected and leaves the record unchanged',
   async (parameters, message) => {
     const { code, stderr } = await release(...parameters);
     expect(code).toBe(1);

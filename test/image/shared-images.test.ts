@@ -30,7 +30,7 @@ const [first] = stacks as [Stack];
 
 test('without imagesAccount, the error names that setting', () =>
   expect(environmentFaults([prod, { ...staging, imagesAccount: undefined }])).toEqual([
-    'staging.account: got "444444444444", one account bakes all recorded images, and an environment in another account names it in imagesAccount (prod has 333333333333, staging has 444444444444)',
+    'staging.account: got "444444444444", one account must bake all recorded images: set imagesAccount in the environments of other accounts (prod has 333333333333, staging has 444444444444)',
   ]));
 
 test("only prod's account bakes", () =>

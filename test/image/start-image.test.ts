@@ -1,4 +1,4 @@
-/** Which image a machine starts from, and what the release in it is said to read. */
+/** Tests how an instance's AMI and its release are resolved. */
 
 import { describe, expect, test } from '@jest/globals';
 import { imagesOf } from '../../lib/image/machine-image.ts';
@@ -14,27 +14,28 @@ const sources: ImageSources = { built, recorded, releases };
 const region = regionOf(PROD, 0);
 const [ringNode] = region.ringNodes;
 const [newest] = recorded.service;
-if (ringNode === undefined || newest === undefined) throw new Error('prod has no ring node, or no image');
+if (ringNode === undefined || newest === undefined)
+  throw new Error('the prod fixture needs a Cassandra node and a recorded image');
 
 describe('a built image', () => {
   const image = serviceImage(sources, { environment: LOADTEST, region: regionOf(LOADTEST, 0) });
 
-  test('is named by the parameter that Image Builder may write', () =>
+  test('is resolved through the SSM parameter that Image Builder writes', () =>
     expect(image.id).toBe(`resolve:ssm:/imagebuilder/picl-idp/loadtest/image/service/${built.service.contentHash}`));
 
-  test('has the release of these sources', () =>
+  test("contains this checkout's release", () =>
     expect(image).toMatchObject({ releaseId: 'abababababab', release: RELEASE_OF_SOURCES }));
 });
 
 describe('a recorded image', () => {
-  test('is named literally, the newest of its region, with the release on record', () =>
+  test("is the region's newest AMI, with its recorded release", () =>
     expect(serviceImage(sources, { environment: PROD, region })).toEqual({
       id: newest.amis['us-east-1'],
       releaseId: releaseIn(newest),
       release: releases[releaseIn(newest)],
     }));
 
-  test('whose record names no release, as the first ones do, has the first release', () => {
+  test('defaults to the first release if its record has no release id', () => {
     const { release: _, ...record } = newest;
     const first = {
       ...sources,
@@ -45,7 +46,7 @@ describe('a recorded image', () => {
     expect(image.releaseId).toBe('773a41798a71');
   });
 
-  test('of a ring node is the one that the node names, with its own release, whatever is newest', () => {
+  test('is the pinned AMI for a Cassandra node, even if a newer one exists', () => {
     const image = 'ami-0000000000000aaaa';
     const older = {
       contentHash: 'e'.repeat(64),
@@ -65,9 +66,9 @@ describe('a recorded image', () => {
     });
   });
 
-  test('whose release is not recorded is rejected', () => {
+  test('is rejected if its release is not recorded', () => {
     expect(() => serviceImage({ ...sources, releases: {} }, { environment: PROD, region })).toThrow(
-      `release ${releaseIn(newest)} of image ${newest.amis['us-east-1']} must be recorded, and is not`,
+      `release ${releaseIn(newest)} of image ${newest.amis['us-east-1']} is not recorded`,
     );
   });
 });

@@ -1,4 +1,4 @@
-/** The plan of the night in which an environment deletes itself. */
+/** Tests the nightly deletion schedule. */
 
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -12,7 +12,7 @@ const STACKS: readonly DeletableStack[] = [
   { name: 'monitoring', needs: ['services', 'data'] },
 ];
 
-test('what nobody needs is asked first, what everybody needs last, three times an hour for six hours', () =>
+test('dependent stacks are deleted first, with three attempts per hour for six hours', () =>
   expect(deletionPasses(STACKS, 3)).toEqual([
     { stack: 'lifetime', cron: 'cron(4,24,44 3,4,5,6,7,8 * * ? *)' },
     { stack: 'network', cron: 'cron(3,23,43 3,4,5,6,7,8 * * ? *)' },
@@ -21,19 +21,19 @@ test('what nobody needs is asked first, what everybody needs last, three times a
     { stack: 'monitoring', cron: 'cron(0,20,40 3,4,5,6,7,8 * * ? *)' },
   ]));
 
-test('a night goes on after midnight', () =>
+test('the schedule wraps past midnight', () =>
   expect(deletionPasses([{ name: 'network', needs: [] }], 22)).toEqual([
     { stack: 'network', cron: 'cron(0,20,40 22,23,0,1,2,3 * * ? *)' },
   ]));
 
-test('no stacks need no passes', () => expect(deletionPasses([], 0)).toEqual([]));
+test('an empty list of stacks has no passes', () => expect(deletionPasses([], 0)).toEqual([]));
 
-test('a need of something outside the environment delays nobody', () =>
+test('a dependency outside the environment causes no delay', () =>
   expect(deletionPasses([{ name: 'network', needs: ['elsewhere'] }], 1)).toEqual([
     { stack: 'network', cron: 'cron(0,20,40 1,2,3,4,5,6 * * ? *)' },
   ]));
 
-test('whatever needs what, every stack is asked later than each of those that need it', () =>
+test('in any acyclic graph, each stack is scheduled after its dependents', () =>
   fc.assert(
     fc.property(acyclicStacks(), (stacks) => {
       const minutes = new Map(
@@ -45,11 +45,11 @@ test('whatever needs what, every stack is asked later than each of those that ne
     }),
   ));
 
-test('the order in which stacks are listed changes no pass', () =>
+test('the schedule does not depend on the order of the stacks', () =>
   expect([...deletionPasses([...STACKS].reverse(), 3)].reverse()).toEqual(deletionPasses(STACKS, 3)));
 
-describe('it refuses', () => {
-  test('stacks that need each other in a circle, and names them', () =>
+describe('deletionPasses rejects', () => {
+  test('a dependency cycle, and lists its stacks', () =>
     expect(() =>
       deletionPasses(
         [
@@ -59,22 +59,24 @@ describe('it refuses', () => {
         ],
         3,
       ),
-    ).toThrow(new RangeError('stacks need each other in a circle: a > c > b > a')));
+    ).toThrow(new RangeError('stacks have a dependency cycle: a > c > b > a')));
 
-  test('a stack that needs itself', () =>
+  test('a stack that depends on itself', () =>
     expect(() => deletionPasses([{ name: 'a', needs: ['a'] }], 3)).toThrow(
-      new RangeError('stacks need each other in a circle: a > a'),
+      new RangeError('stacks have a dependency cycle: a > a'),
     ));
 
-  test('more stacks upon each other than one pass has minutes', () => {
+  test('a dependency chain that is too long for one pass', () => {
     const chain = (length: number) =>
       Array.from({ length }, (_, index) => ({ name: `s${index}`, needs: index === 0 ? [] : [`s${index - 1}`] }));
     expect(deletionPasses(chain(20), 3)[0]).toEqual({ stack: 's0', cron: 'cron(19,39,59 3,4,5,6,7,8 * * ? *)' });
-    expect(() => deletionPasses(chain(21), 3)).toThrow(new RangeError('s0 is needed through 20 stacks, allowed: 19'));
+    expect(() => deletionPasses(chain(21), 3)).toThrow(
+      new RangeError('s0 has a chain of 20 dependent stacks, allowed: 19'),
+    );
   });
 });
 
-/** At most ten stacks, each needing some of those before it. */
+/** Generates up to ten stacks, each of which depends only on earlier ones. */
 function acyclicStacks() {
   return fc.array(fc.array(fc.nat(9), { maxLength: 4 }), { maxLength: 10 }).map((needs) =>
     needs.map((ofOne, index) => ({

@@ -1,4 +1,7 @@
-/** Writes log lines as a process of a service does: `line-writer.ts LINES CHARACTERS`, of which each message has so many. */
+/**
+ * A process that logs like a service. `line-writer.ts LINES CHARACTERS` writes LINES messages of CHARACTERS characters
+ * each.
+ */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { createLogger } from '../../app/platform/log.ts';

@@ -1,4 +1,4 @@
-/** A machine whose services write log lines, and whose agent sends them. */
+/** A simulated instance with log-writing processes and a real log agent. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -9,7 +9,7 @@ import { endStalledAgent } from '../../app/log-agent/stalled-agent.ts';
 import { createLogger } from '../../app/platform/log.ts';
 import { type Agent, type Authority, makeFolders, startAgent } from '../log-agent/rig.ts';
 
-/** On a machine, systemd and the timer of the log cleaner look after the agent, with longer waits: this much is taken off the cleaner's ten minutes. */
+/** Shifts the clock so that a stalled agent is restarted after 30 seconds instead of the log cleaner's ten minutes. */
 const LESS_PATIENT_MS = 570_000;
 const LOOK_EVERY_MS = 2000;
 const log = createLogger({ service: 'machine', level: 'silent' });
@@ -18,17 +18,17 @@ interface LogMachineOptions {
   readonly name: string;
   readonly folder: string;
   readonly authority: Authority;
-  /** Of the balancer. */
+  /** The load balancer's port. */
   readonly port: number;
 }
 
 export interface LogMachine {
-  /** From then on it is started anew whenever it ends by itself, or stands still while lines wait. */
+  /** Starts the agent, and restarts it whenever it exits or stalls with unsent lines. */
   startAgent(): Promise<void>;
   endAgent(signal: 'SIGTERM' | 'SIGKILL'): Promise<void>;
-  /** Has the agent read everything again after its next start. */
+  /** Deletes the agent's read offsets, so that it resends everything after its next start. */
   forgetPositions(): void;
-  /** Starts a process that writes lines into a segment of its own. Resolves at its end. */
+  /** Runs a process that writes lines to a new segment file. Resolves when the process exits. */
   writeLines(lines: number, characters: number): Promise<void>;
   /** Ids of all lines that were written. */
   writtenIds(): readonly string[];
@@ -47,7 +47,7 @@ export async function makeLogMachine({ name, folder, authority, port }: LogMachi
     const agent = await started;
     void agent.ended.then(async () => {
       if (running !== started) return;
-      // The unit's other processes end with its first one.
+      // Like systemd, kill the remaining processes when the main process exits.
       await agent.end('SIGKILL');
       if (running === started) await keepRunning();
     });
@@ -57,7 +57,7 @@ export async function makeLogMachine({ name, folder, authority, port }: LogMachi
   return {
     startAgent: async () => {
       await keepRunning();
-      // It may have ended at the same moment.
+      // Ignore errors, because the agent may exit during the check.
       looking = setInterval(() => void look().catch(() => undefined), LOOK_EVERY_MS);
     },
     endAgent: async (signal) => {
@@ -76,7 +76,7 @@ export async function makeLogMachine({ name, folder, authority, port }: LogMachi
         stdio: ['ignore', 'ignore', 'inherit'],
       });
       const [code] = await once(writer, 'exit');
-      if (code !== 0) throw new Error(`a writer of lines ended with code ${code}`);
+      if (code !== 0) throw new Error(`the line writer exited with code ${code}`);
     },
     writtenIds: () =>
       readdirSync(service).flatMap((file) =>

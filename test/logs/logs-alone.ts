@@ -1,4 +1,4 @@
-/** The logs of one region with the network that they stand in, and nothing else. */
+/** A fixture with only the network and logs stacks of one region. */
 
 import type { StartImage } from '../../lib/image/start-image.ts';
 import { LogsStack } from '../../lib/stacks/logs-stack.ts';
@@ -8,13 +8,13 @@ import { emptyApp, IMAGE } from '../support/construct-stack.ts';
 
 const PROGRAMS = ['log-agent', 'log-cleaner', 'log-router'].map((name) => `picl-idp-${name}.service`);
 
-/** An image whose release has every program of the logs, whatever these sources have. */
+/** An image whose release has all logging units, regardless of this checkout. */
 export const IMAGE_WITH_LOGS: StartImage = {
   ...IMAGE,
   release: { ...IMAGE.release, units: [...new Set([...IMAGE.release.units, ...PROGRAMS])] },
 };
 
-/** What a stack beside the logs is given. The logs are made as if the region were the first. */
+/** Creates both stacks as if the region were the primary, and returns props for a dependent stack. */
 export function logsAlone(environment: Environment, region: Region) {
   const scope = emptyApp();
   const shared = { environment, region, image: IMAGE_WITH_LOGS };

@@ -1,4 +1,4 @@
-/** The logs of an environment: routers, the search domain, the archive. */
+/** Tests the logs stack: log routers, the OpenSearch domain and the S3 archive. */
 
 import { describe, expect, test } from '@jest/globals';
 import { readLogRouterConfig } from '../../app/log-router/config.ts';
@@ -19,14 +19,14 @@ const loadtestEast = stackNamed(LOADTEST_EAST, loadtest.stacks);
 const loadtestWest = stackNamed('loadtest-us-west-2-logs', loadtest.stacks);
 const domain = onlyIn(east, DOMAIN);
 
-/** What the routers of a primary region are told: their settings files, router by router. */
+/** Returns the settings files of each router in the primary region. */
 const filesOf = (environment: Environment) =>
   resourcesIn(logsAlone(environment, regionOf(environment, 0)).logsStack, 'AWS::EC2::LaunchTemplate')
     .map(({ Properties: { LaunchTemplateData: data } }) => readUserData(scriptOf(data.UserData) ?? ''))
     .map(({ files }) => files);
 
 describe('a router', () => {
-  test('keeps its queues on a volume of its own zone, which outlives machine and stack', () => {
+  test('keeps its queues on a retained, encrypted volume in its zone', () => {
     const volumes = resourcesIn(west, 'AWS::EC2::Volume');
     expect(volumes.map(({ Properties: { AvailabilityZone, Encrypted } }) => [AvailabilityZone, Encrypted])).toEqual([
       ['us-west-2a', true],
@@ -38,7 +38,7 @@ describe('a router', () => {
     ]);
   });
 
-  test('has room for twelve hours of all lines that it can take, within its volume', () => {
+  test('has a queue limit that covers twelve hours at full load and fits its volume', () => {
     const [files] = filesOf(PROD);
     const queueBytes = readLogRouterConfig(files?.['log-router'] ?? {}).LOG_ROUTER_QUEUE_BYTES_MAX;
     expect(queueBytes).toBeGreaterThanOrEqual(12 * 3600 * 2000 * 750);
@@ -46,13 +46,13 @@ describe('a router', () => {
     expect(queueBytes).toBeLessThan(volume?.Properties.Size * 0.95 * 2 ** 30);
   });
 
-  test('is replaced by a deploy only after the one before it', () => {
+  test('depends on the previous router, so deploys replace one at a time', () => {
     const [first, second] = resourcesIn(east, 'AWS::AutoScaling::AutoScalingGroup');
     expect(second?.DependsOn).toContain(first?.id);
     expect(first?.DependsOn).not.toContain(second?.id);
   });
 
-  test('sends lines, figures, and objects below its own name, and can neither search nor change a template', () => {
+  test('can write logs, metrics and its own S3 prefix, but cannot search or change the index template', () => {
     const roles = resourcesIn(west, 'AWS::IAM::Role').map(
       ({ Properties }) => Properties.Policies[0].PolicyDocument.Statement,
     );
@@ -85,7 +85,7 @@ describe('a router', () => {
     expect(granted).toEqual([expected('log-router-1'), expected('log-router-2')]);
   });
 
-  test('is told what its own schema asks for, with queues on its volume', () => {
+  test('has valid settings, with its queues on the data volume', () => {
     const [, files] = filesOf(PROD);
     expect(readLogRouterConfig(files?.['log-router'] ?? {})).toEqual({
       LOG_ROUTER_NAME: 'log-router-2',
@@ -106,8 +106,8 @@ describe('a router', () => {
   });
 });
 
-describe('the rules of routers', () => {
-  test('let nothing in but from their balancer, and nothing out to the internet', () => {
+describe("the routers' security groups", () => {
+  test('allow inbound traffic only from the load balancer, and no internet access', () => {
     expect(rulesOf(prod, EAST, 'log router machines')).toEqual([
       'in 2514 from logs balancer',
       'out 2514 to logs balancer',
@@ -124,7 +124,7 @@ describe('the rules of routers', () => {
     ]);
   });
 
-  test('let machines send lines to the routers of their own region, and the witness to those of the primary', () => {
+  test('accept logs from instances in the same region, and from the witness in the primary region', () => {
     expect(rulesOf(prod, EAST, 'logs balancer')).toEqual([
       'in 2514 from 10.22.40.0/21',
       'in 2514 from log router machines',
@@ -147,7 +147,7 @@ describe('the rules of routers', () => {
   });
 });
 
-test('the balancer has a literal address in each zone, and its name in the private zone', () => {
+test('the load balancer has a fixed address in each zone and a private DNS record', () => {
   const balancer = onlyIn(west, 'AWS::ElasticLoadBalancingV2::LoadBalancer').Properties;
   expect(balancer.Scheme).toBe('internal');
   expect(
@@ -157,7 +157,7 @@ test('the balancer has a literal address in each zone, and its name in the priva
   expect(names).toContain('logs.internal.idp.example.org');
 });
 
-test('where no data is kept, a router knows of no archive', () => {
+test('routers have no archive setting or S3 access without keepsData', () => {
   const settings = filesOf(LOADTEST).map((files) => files['log-router'] ?? {});
   expect(
     settings.map(({ LOG_ROUTER_NAME, LOG_ROUTER_ARCHIVE_BUCKET }) => [LOG_ROUTER_NAME, LOG_ROUTER_ARCHIVE_BUCKET]),
@@ -173,13 +173,13 @@ test('where no data is kept, a router knows of no archive', () => {
   ]);
 });
 
-describe('the search domain', () => {
-  test('is there once, in the primary region', () => {
+describe('the OpenSearch domain', () => {
+  test('exists only in the primary region', () => {
     expect(resourcesIn(west, DOMAIN)).toEqual([]);
     expect(domain.Properties.DomainName).toBe('prod-logs');
   });
 
-  test('is encrypted on disk, between its machines and to its callers', () => {
+  test('is encrypted at rest, between nodes and to clients', () => {
     expect(domain.Properties).toMatchObject({
       EncryptionAtRestOptions: { Enabled: true },
       NodeToNodeEncryptionOptions: { Enabled: true },
@@ -191,7 +191,7 @@ describe('the search domain', () => {
     });
   });
 
-  test('leaves it to the policies of its own account who may do what, and takes no other caller', () => {
+  test("delegates access to its own account's IAM policies", () => {
     expect(domain.Properties.AccessPolicies.Statement).toEqual([
       {
         Effect: 'Allow',
@@ -202,22 +202,21 @@ describe('the search domain', () => {
     ]);
   });
 
-  test('can be reached from log routers of both regions only', () => {
+  test('is reachable only from the log routers of both regions', () => {
     expect(rulesOf(prod, EAST, 'search domain')).toEqual([
       'in 443 from 10.21.48.0/21',
       'in 443 from log router machines',
     ]);
   });
 
-  test('is kept where data is kept, and goes with its stack elsewhere', () => {
+  test('is retained with keepsData, and otherwise deleted with its stack', () => {
     expect(domain).toMatchObject({ DeletionPolicy: 'Retain', UpdateReplacePolicy: 'Retain' });
     expect(onlyIn(loadtestEast, DOMAIN).DeletionPolicy).toBe('Delete');
   });
 
-  test('takes a new version of its engine without being replaced', () =>
-    expect(domain.UpdatePolicy).toEqual({ EnableVersionUpgrade: true }));
+  test('upgrades its engine in place', () => expect(domain.UpdatePolicy).toEqual({ EnableVersionUpgrade: true }));
 
-  test('writes errors into a log that takes them from domains of this account only', () => {
+  test("has an error log group that only this account's domains can write to", () => {
     const { PolicyDocument } = onlyIn(east, 'AWS::Logs::ResourcePolicy').Properties;
     expect(JSON.parse(PolicyDocument).Statement).toEqual([
       {
@@ -237,18 +236,15 @@ test.each([
   { machines: 2, zones: 2, zoneAwareness: { ZoneAwarenessConfig: { AvailabilityZoneCount: 2 } } },
   { machines: 3, zones: 3, zoneAwareness: { ZoneAwarenessConfig: { AvailabilityZoneCount: 3 } } },
   { machines: 4, zones: 2, zoneAwareness: { ZoneAwarenessConfig: { AvailabilityZoneCount: 2 } } },
-])(
-  'search machines, $machines in all, stand in $zones of the zones, as many in each',
-  ({ machines, zones, zoneAwareness }) => {
-    const environment = withSearchMachines(machines);
-    const { logsStack } = logsAlone(environment, regionOf(environment, 0));
-    const { ClusterConfig, VPCOptions } = onlyIn(logsStack, DOMAIN).Properties;
-    expect(VPCOptions.SubnetIds).toHaveLength(zones);
-    expect(ClusterConfig).toMatchObject({ InstanceCount: machines, ...zoneAwareness });
-  },
-);
+])('$machines OpenSearch instances are spread evenly over $zones zones', ({ machines, zones, zoneAwareness }) => {
+  const environment = withSearchMachines(machines);
+  const { logsStack } = logsAlone(environment, regionOf(environment, 0));
+  const { ClusterConfig, VPCOptions } = onlyIn(logsStack, DOMAIN).Properties;
+  expect(VPCOptions.SubnetIds).toHaveLength(zones);
+  expect(ClusterConfig).toMatchObject({ InstanceCount: machines, ...zoneAwareness });
+});
 
-test('every region finds it by one name; another region reads what AWS called it from the stack of the primary', () => {
+test("OpenSearch has the same private name in every region, resolved from the primary region's stack", () => {
   const name = 'search.internal.idp.example.org';
   const [here, there] = [east, west].map((resources) =>
     resourcesIn(resources, 'AWS::Route53::RecordSet').find(({ Properties: { Name } }) => Name === name),
@@ -259,13 +255,13 @@ test('every region finds it by one name; another region reads what AWS called it
   ]);
 });
 
-test('a region that is not the primary has no logs without those of the primary', () =>
+test("a secondary region's logs stack cannot be created without the primary's", () =>
   expect(() => logsAlone(PROD, regionOf(PROD, 1))).toThrow(
     new RangeError('us-west-2 has no search subnet in us-west-2a'),
   ));
 
 describe('the archive', () => {
-  test('each region has a bucket of its own, which outlives its stack', () => {
+  test('each region has a retained bucket', () => {
     const buckets = [east, west].map((resources) => onlyIn(resources, BUCKET));
     expect(buckets.map(({ Properties: { BucketName } }) => BucketName)).toEqual([
       'picl-idp-prod-logs-333333333333-us-east-1',
@@ -276,7 +272,7 @@ describe('the archive', () => {
     }
   });
 
-  test('what is written over can be brought back, and lines go after 400 days', () => {
+  test('overwritten objects are recoverable, and logs expire after 400 days', () => {
     const { VersioningConfiguration, LifecycleConfiguration } = onlyIn(east, BUCKET).Properties;
     expect(VersioningConfiguration).toEqual({ Status: 'Enabled' });
     expect(LifecycleConfiguration.Rules[0]).toMatchObject({
@@ -285,7 +281,7 @@ describe('the archive', () => {
     });
   });
 
-  test('the public is shut out, and its policy gives nothing to anybody', () => {
+  test('public access is blocked, and the bucket policy grants nothing', () => {
     expect(onlyIn(east, BUCKET).Properties.PublicAccessBlockConfiguration).toEqual({
       BlockPublicAcls: true,
       BlockPublicPolicy: true,
@@ -298,12 +294,12 @@ describe('the archive', () => {
     ).toEqual([['Deny', { Bool: { 'aws:SecureTransport': 'false' } }]]);
   });
 
-  test('an environment that deletes itself has no bucket, which would refuse to go with lines in it', () =>
+  test('a self-deleting environment has no bucket, which would block its deletion', () =>
     expect([loadtestEast, loadtestWest].flatMap((resources) => resourcesIn(resources, BUCKET))).toEqual([]));
 });
 
 function withSearchMachines(machines: number): Environment {
-  if (!('twoRegions' in LOADTEST.shape)) throw new Error('loadtest is one machine');
+  if (!('twoRegions' in LOADTEST.shape)) throw new Error('loadtest is a single-instance environment');
   const { twoRegions } = LOADTEST.shape;
   const shape = { twoRegions: { ...twoRegions, search: { ...twoRegions.search, machines } } };
   return environmentSchema.parse({ ...LOADTEST, shape });

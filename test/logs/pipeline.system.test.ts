@@ -1,4 +1,4 @@
-/** The whole way of log lines, from the processes that write them into the search, while each part of it is killed. */
+/** Tests log delivery from service processes to OpenSearch while each component is killed. */
 
 import '../fixtures/mock-regions.ts';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -18,15 +18,15 @@ import { until } from '../support/until.ts';
 import { type LogMachine, makeLogMachine } from './log-machine.ts';
 
 const QUEUE_BYTES_MAX = 2 ** 24;
-/** Of each machine, during each kill. */
+/** The lines that each instance writes during each kill. */
 const LINES = 1500;
 const CHARACTERS = 100;
-/** What must have come through before a kill. */
+/** The routers must receive this much before each kill. */
 const BYTES_BETWEEN_KILLS = 300_000;
-/** More than one queue can hold. */
+/** Enough data to overflow one queue. */
 const LONG_LINES = 1500;
 const LONG_CHARACTERS = 8000;
-/** A busy machine takes its time to start processes again and again. */
+/** Repeated process restarts are slow on a loaded host. */
 const PATIENCE = { msMax: 300_000, everyMs: 50 };
 const TEST_MS_MAX = 1_800_000;
 
@@ -91,7 +91,7 @@ const bytesTaken = () => queues().reduce((sum, { taken }) => sum + taken, 0);
 const writeEverywhere = (lines: number, characters: number) =>
   Promise.all(machines.map((machine) => machine.writeLines(lines, characters)));
 
-/** The ids of all lines that the search finds, also those that are there twice. @returns undefined while it cannot tell, as just after its start */
+/** Returns the IDs of all indexed lines, including duplicates, or undefined if OpenSearch is not ready. */
 async function idsInSearch(): Promise<readonly string[] | undefined> {
   const ids: string[] = [];
   let after: unknown;
@@ -117,12 +117,12 @@ const expectAllOnce = async () => {
     found = (await idsInSearch()) ?? [];
     return found.length >= written.length;
   };
-  await until('all lines in the search', areThere, { ...PATIENCE, everyMs: 1000 });
+  await until('all lines to be indexed', areThere, { ...PATIENCE, everyMs: 1000 });
   expect(found.toSorted()).toEqual(written.toSorted());
   return written.length;
 };
 
-test('the search is a cluster of its own, whatever else runs on this machine', async () => {
+test('OpenSearch runs as an isolated single-node cluster', async () => {
   const ask = async (path: string) => (await fetch(`${search?.url}${path}`)).json();
   expect(await ask('/_cluster/health')).toMatchObject({ number_of_nodes: 1 });
   const { nodes } = (await ask('/_nodes/settings?flat_settings=true')) as { nodes: object };
@@ -132,7 +132,7 @@ test('the search is a cluster of its own, whatever else runs on this machine', a
 });
 
 test.each([SEED])(
-  'each line is in the search once, whatever is killed, and nobody who writes lines waits: seed %d',
+  'every line is indexed exactly once despite crashes, and writers never block: seed %d',
   async (seed) => {
     const random = createRandom(seed);
     const killAgent = async () => {
@@ -156,12 +156,12 @@ test.each([SEED])(
     for (const { event } of events) {
       const before = bytesTaken();
       const written = writeEverywhere(LINES, CHARACTERS);
-      await until('lines on their way', () => bytesTaken() > before + BYTES_BETWEEN_KILLS, PATIENCE);
+      await until('lines to reach the routers', () => bytesTaken() > before + BYTES_BETWEEN_KILLS, PATIENCE);
       await event();
       await written;
     }
 
-    // One router goes with its machine, and the other one's queue is full before the search comes back.
+    // One router stays down, and the other's queue fills up before OpenSearch returns.
     await endRouter(1, 'SIGKILL');
     await writeEverywhere(LONG_LINES, LONG_CHARACTERS);
     const waitingBytes = () => queues().map(({ taken, searched }) => taken - searched)[0] ?? 0;
@@ -174,7 +174,7 @@ test.each([SEED])(
     const lines = await expectAllOnce();
     expect(lines).toBe(machines.length * (events.length * LINES + LONG_LINES));
 
-    // The next day, agents that know nothing any more send all of it again.
+    // Agents that lose their offsets resend everything, which must create no duplicates.
     const before = bytesTaken();
     for (const machine of machines) {
       await machine.endAgent('SIGTERM');
@@ -184,7 +184,7 @@ test.each([SEED])(
     const isSent = async () =>
       (await Promise.all(machines.map((machine) => machine.unsentBytes()))).every((bytes) => bytes === 0);
     await until('all lines sent again', isSent, PATIENCE);
-    await until('the end of the queues', () => queues().every(({ taken, searched }) => taken === searched), PATIENCE);
+    await until('the queues to drain', () => queues().every(({ taken, searched }) => taken === searched), PATIENCE);
     expect(bytesTaken() - before).toBeGreaterThan(machines.length * LONG_LINES * LONG_CHARACTERS);
     await expectAllOnce();
   },

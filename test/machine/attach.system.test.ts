@@ -1,4 +1,4 @@
-/** A machine from boot to boot: its volume, from blank to kept, and its address; then the program, as a unit runs it. */
+/** Tests volume and Elastic IP attachment across reboots and instance replacement, and the `machine.js` command. */
 
 import { spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm, rmdir, statfs, writeFile } from 'node:fs/promises';
@@ -25,9 +25,9 @@ import {
 
 const VOLUME_TAG = { key: 'picl-idp:volume', value: 'dev/box' };
 const ADDRESS_TAG = { key: 'picl-idp:elastic-address', value: 'dev/box' };
-/** Five boots, each with the system's own programs, on a machine that is busy with other tests. */
+/** Allows for five simulated boots with real system commands on a loaded host. */
 const BOOTS_MS_MAX = 120_000;
-/** Only root can mount. CI is root, so that nothing is left unproven there. */
+/** Mounting requires root. CI runs as root and must never skip these tests. */
 const isRoot = process.getuid?.() === 0 || process.env['CI'] === 'true';
 if (!isRoot) process.stderr.write('NOT PROVEN: only root can mount a volume; run this file of tests as root\n');
 
@@ -58,7 +58,7 @@ function hide(loop: LoopDevice): void {
   loop.detach();
 }
 
-(isRoot ? describe : describe.skip)('a machine with a volume and an address', () => {
+(isRoot ? describe : describe.skip)('an instance with a volume and an Elastic IP', () => {
   const boot = async (instanceId: string, devicesFolder: string) => {
     const { log, said } = listeningLog();
     const config: AttachConfig = {
@@ -74,7 +74,7 @@ function hide(loop: LoopDevice): void {
   };
 
   test(
-    'finds both again after a reboot, and its successor finds what it wrote',
+    'keeps both after a reboot, and its replacement sees the same data',
     async () => {
       const disk = blankDisk(join(folder, 'disk'));
       const mountPoint = join(folder, 'mounted');
@@ -82,10 +82,10 @@ function hide(loop: LoopDevice): void {
       const volumeId = await createVolume(ec2, VOLUME_TAG);
       const { allocationId, address } = await allocateAddress(ec2, ADDRESS_TAG);
       const steps = (device: string, { asked, made, mounted }: { asked: boolean; made: boolean; mounted: boolean }) => [
-        ...(asked ? [{ volumeId, reason: 'it was asked for', msg: 'waiting for the volume' }] : []),
+        ...(asked ? [{ volumeId, reason: 'attachment requested', msg: 'waiting for the volume' }] : []),
         { volumeId, msg: 'volume attached' },
         { volumeId, device, msg: 'device found' },
-        { device, made, msg: 'file system there' },
+        { device, made, msg: 'file system ready' },
         { device, mountPoint, mounted, msg: 'file system mounted' },
         { address, msg: 'address associated' },
       ];
@@ -121,14 +121,14 @@ function hide(loop: LoopDevice): void {
       nameDevice(join(folder, 'third'), volumeId, other.device);
       await expect(boot(second, join(folder, 'third'))).rejects.toMatchObject({
         code: 'MOUNT_POINT_TAKEN',
-        message: `${onSecond.device} is mounted on ${mountPoint}, where ${other.device} belongs`,
+        message: `${onSecond.device} is mounted on ${mountPoint} instead of ${other.device}`,
       });
     },
     BOOTS_MS_MAX,
   );
 });
 
-describe('the program', () => {
+describe('machine.js', () => {
   const SETTINGS = {
     ATTACH_REGION: 'us-east-1',
     ATTACH_VOLUME_TAG: 'picl-idp:volume=of-the-program',
@@ -155,29 +155,35 @@ describe('the program', () => {
     return { instanceId, code, stderr, log: lines.map((line) => JSON.parse(line) as Record<string, unknown>) };
   };
 
-  test('knows its machine, asks EC2, and ends with 1 and one line on why it took nothing', async () => {
+  test('exits with 1 and logs the reason if its zone has no matching volume', async () => {
     const volumeId = await createVolume(ec2, { key: 'picl-idp:volume', value: 'of-the-program' }, 'us-east-1b');
     const { instanceId, code, stderr, log } = await run(['attach'], SETTINGS);
     expect({ code, stderr }).toEqual({ code: 1, stderr: '' });
     expect(log).toEqual([
-      expect.objectContaining({ service: 'machine', level: 30, msg: 'machine known', instanceId, zone: 'us-east-1a' }),
+      expect.objectContaining({
+        service: 'machine',
+        level: 30,
+        msg: 'instance identified',
+        instanceId,
+        zone: 'us-east-1a',
+      }),
       expect.objectContaining({
         level: 50,
         code: 'VOLUME_NOT_FOUND',
         msg:
-          'one volume must have the tag picl-idp:volume=of-the-program in zone us-east-1a, none has; ' +
-          `it has ${volumeId} in us-east-1b`,
+          'expected one volume with the tag picl-idp:volume=of-the-program in zone us-east-1a, found none; ' +
+          `other zones have ${volumeId} in us-east-1b`,
       }),
     ]);
   });
 
-  test('ends with 78 when its settings are wrong, before it asks anybody', async () => {
+  test('exits with 78 on invalid settings, before any network call', async () => {
     const { code, stderr, log } = await run(['attach'], { ...SETTINGS, ATTACH_MOUNT_POINT: 'here' });
     expect({ code, log }).toEqual({ code: 78, log: [] });
     expect(stderr).toBe('machine: settings are wrong:\n  ATTACH_MOUNT_POINT: got "here", allowed: an absolute path\n');
   });
 
-  test('names its commands when it is given none of them', async () => {
+  test('prints its usage for an unknown command', async () => {
     const { code, stderr } = await run(['detach'], SETTINGS);
     expect({ code, stderr }).toEqual({
       code: 1,

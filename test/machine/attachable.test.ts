@@ -1,4 +1,4 @@
-/** What is a machine's own, and what it does about it: every state that EC2 knows, those that moto lacks too. */
+/** Tests resource selection and attachment decisions for EC2 states, including those that moto does not model. */
 
 import { describe, expect, test } from '@jest/globals';
 import {
@@ -20,58 +20,68 @@ const VOLUME: AttachableKind = {
 const ASKED = { kind: VOLUME, tag: { key: 'picl-idp:volume', value: 'log-router-1' }, zone: 'us-east-1a' };
 const HERE: Attachable = { id: 'vol-1', zone: 'us-east-1a', state: 'available', attachments: [] };
 
-describe('the volume of a machine', () => {
-  test('is the one in its zone', () =>
+describe('volume selection', () => {
+  test("picks the volume in the instance's zone", () =>
     expect(attachableInZone([{ ...HERE, id: 'vol-2', zone: 'us-east-1b' }, HERE], ASKED)).toBe(HERE));
 
-  test('is not one that is being deleted', () =>
+  test('ignores a volume that is being deleted', () =>
     expect(attachableInZone([{ ...HERE, id: 'vol-0', state: 'deleting' }, HERE], ASKED)).toBe(HERE));
 
-  test('is never chosen between two', () =>
+  test('fails if two volumes match', () =>
     expect(() => attachableInZone([HERE, { ...HERE, id: 'vol-2' }], ASKED)).toThrow(
-      'one volume must have the tag picl-idp:volume=log-router-1 in zone us-east-1a, 2 have: vol-1, vol-2',
+      'expected one volume with the tag picl-idp:volume=log-router-1 in zone us-east-1a, found 2: vol-1, vol-2',
     ));
 });
 
-describe('a machine', () => {
+describe('an instance', () => {
   const step = (state: string, ...attachments: Attachment[]) => nextAttachStep({ state, attachments }, 'i-own');
 
-  test('attaches what nobody holds', () => expect(step('available')).toEqual({ step: 'attach' }));
+  test('attaches an available volume', () => expect(step('available')).toEqual({ step: 'attach' }));
 
-  test('attaches what was let go', () =>
+  test('attaches a volume that was detached from another instance', () =>
     expect(step('available', { holder: 'i-2', state: 'detached' })).toEqual({ step: 'attach' }));
 
-  test('uses what it holds', () =>
+  test('uses a volume that is already attached to it', () =>
     expect(step('in-use', { holder: 'i-own', state: 'attached' })).toEqual({ step: 'use' }));
 
   test.each([
-    ['is being made', 'creating', [], 'it is creating'],
-    ['has failed', 'error', [], 'it is error'],
-    ['is held by another', 'in-use', [{ holder: 'i-2', state: 'attached' }], 'i-2 holds it (attached)'],
-    ['is let go by another', 'in-use', [{ holder: 'i-2', state: 'detaching' }], 'i-2 holds it (detaching)'],
-    ['is on its way to it', 'in-use', [{ holder: 'i-own', state: 'attaching' }], 'it is attaching at this machine'],
+    ['is being created', 'creating', [], 'the state is creating'],
+    ['has failed', 'error', [], 'the state is error'],
+    ['is attached to another instance', 'in-use', [{ holder: 'i-2', state: 'attached' }], 'in use by i-2 (attached)'],
     [
-      'is shared with another',
+      'is detaching from another instance',
+      'in-use',
+      [{ holder: 'i-2', state: 'detaching' }],
+      'in use by i-2 (detaching)',
+    ],
+    [
+      'is still attaching',
+      'in-use',
+      [{ holder: 'i-own', state: 'attaching' }],
+      'the attachment to this instance is attaching',
+    ],
+    [
+      'is also attached to another instance',
       'in-use',
       [
         { holder: 'i-own', state: 'attached' },
         { holder: 'i-2', state: 'attached' },
       ],
-      'i-2 holds it (attached)',
+      'in use by i-2 (attached)',
     ],
     [
-      'is held by what is no instance',
+      'is attached to an AWS service',
       'in-use',
       [{ holder: 'amazon-elb', state: 'attached' }],
-      'amazon-elb holds it (attached)',
+      'in use by amazon-elb (attached)',
     ],
     [
-      'is held by EC2 knows not whom',
+      'has an unknown owner',
       'in-use',
       [{ holder: undefined, state: 'attached' }],
-      'somebody holds it (attached)',
+      'in use by an unknown owner (attached)',
     ],
-  ])('waits for what %s', (_, state, attachments, why) =>
+  ])('waits for a resource that %s', (_, state, attachments, why) =>
     expect(step(state, ...attachments)).toEqual({ step: 'wait', why }),
   );
 });

@@ -1,4 +1,4 @@
-/** Settings of `machine.js attach`: what is missing or wrong is named, all at once. */
+/** Tests the parsing and validation of the ATTACH_* settings. */
 
 import { expect, test } from '@jest/globals';
 import { readAttachConfig } from '../../app/machine/config.ts';
@@ -10,7 +10,7 @@ const SETTINGS = {
   ATTACH_WAIT_MS_MAX: '300000',
 };
 
-test('a volume alone, and a volume with an address, are read', () => {
+test('parses settings with and without an Elastic IP', () => {
   expect(readAttachConfig(SETTINGS)).toEqual({
     ATTACH_REGION: 'us-east-1',
     ATTACH_VOLUME_TAG: { key: 'picl-idp:volume', value: 'loadtest/log-router-1' },
@@ -24,7 +24,7 @@ test('a volume alone, and a volume with an address, are read', () => {
   });
 });
 
-test('everything that is wrong is named at once', () => {
+test('reports all invalid settings in one error', () => {
   const wrong = {
     ATTACH_REGION: 'us-east-1a',
     ATTACH_VOLUME_TAG: 'log-router-1',

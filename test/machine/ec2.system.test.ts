@@ -1,4 +1,4 @@
-/** A machine takes its volume and its address from EC2, as moto models it, and never what another holds. */
+/** Tests volume attachment and Elastic IP association against moto. */
 
 import {
   AssociateAddressCommand,
@@ -29,7 +29,7 @@ afterAll(async () => {
   await moto?.stop();
 });
 
-/** A tag that only the resources of one test have. */
+/** Returns a tag that is unique to one test. */
 function newTag(key = 'picl-idp:volume'): Tag {
   tags += 1;
   return { key, value: `test/${tags}` };
@@ -51,7 +51,7 @@ function hold(volumeId: string, instanceId: string) {
 }
 
 describe('a volume', () => {
-  test('with the tag of a machine is attached to it, and stays so when asked for again', async () => {
+  test('is attached by its tag, and a second call changes nothing', async () => {
     const tag = newTag();
     const [instanceId, volumeId] = await Promise.all([runInstance(ec2), createVolume(ec2, tag)]);
     expect(await attachTo(instanceId, tag).attached).toMatchObject({ id: volumeId });
@@ -61,27 +61,27 @@ describe('a volume', () => {
     expect(again.said).toEqual([]);
   });
 
-  test('that nobody made is said to be missing', async () => {
+  test('that does not exist is reported as not found', async () => {
     const tag = newTag();
     await expect(attachTo(await runInstance(ec2), tag).attached).rejects.toMatchObject({
       code: 'VOLUME_NOT_FOUND',
-      message: `one volume must have the tag picl-idp:volume=${tag.value} in zone us-east-1a, none has`,
+      message: `expected one volume with the tag picl-idp:volume=${tag.value} in zone us-east-1a, found none`,
     });
   });
 
-  test('in another zone is not taken, and is named', async () => {
+  test('in another zone is not attached, and is listed in the error', async () => {
     const tag = newTag();
     const [instanceId, volumeId] = await Promise.all([runInstance(ec2), createVolume(ec2, tag, 'us-east-1b')]);
     await expect(attachTo(instanceId, tag).attached).rejects.toMatchObject({
       code: 'VOLUME_NOT_FOUND',
       message:
-        `one volume must have the tag picl-idp:volume=${tag.value} in zone us-east-1a, none has; ` +
-        `it has ${volumeId} in us-east-1b`,
+        `expected one volume with the tag picl-idp:volume=${tag.value} in zone us-east-1a, found none; ` +
+        `other zones have ${volumeId} in us-east-1b`,
     });
     expect(await holdersOf(volumeId)).toEqual([]);
   });
 
-  test('that is one of two is not taken', async () => {
+  test('is not attached if another volume has the same tag', async () => {
     const tag = newTag();
     const instanceId = await runInstance(ec2);
     const volumeIds = [await createVolume(ec2, tag), await createVolume(ec2, tag)];
@@ -89,60 +89,60 @@ describe('a volume', () => {
     expect(await Promise.all(volumeIds.map(holdersOf))).toEqual([[], []]);
   });
 
-  test('that the machine before still holds is taken once it lets go', async () => {
+  test('is attached once the previous instance releases it', async () => {
     const tag = newTag();
     const [before, after] = await Promise.all([runInstance(ec2), runInstance(ec2)]);
     const volumeId = await createVolume(ec2, tag);
     await hold(volumeId, before);
     const { attached, said } = attachTo(after, tag);
-    await until('a word of waiting', () => said.length > 0);
-    expect(said).toEqual([{ volumeId, reason: `${before} holds it (attached)`, msg: 'waiting for the volume' }]);
+    await until('a log line about waiting', () => said.length > 0);
+    expect(said).toEqual([{ volumeId, reason: `in use by ${before} (attached)`, msg: 'waiting for the volume' }]);
     await ec2.send(new DetachVolumeCommand({ VolumeId: volumeId, InstanceId: before }));
     expect(await attached).toMatchObject({ id: volumeId });
     expect(await holdersOf(volumeId)).toEqual([after]);
   });
 
-  test('that another machine holds for ever is left to it, and the fault names it', async () => {
+  test('that stays attached elsewhere causes a timeout that names the other instance', async () => {
     const tag = newTag();
     const [holder, other] = await Promise.all([runInstance(ec2), runInstance(ec2)]);
     const volumeId = await createVolume(ec2, tag);
     await hold(volumeId, holder);
     await expect(attachTo(other, tag, { waitMs: 50 }).attached).rejects.toMatchObject({
       code: 'VOLUME_NOT_ATTACHED',
-      message: `${volumeId} could not be attached in time: ${holder} holds it (attached)`,
+      message: `${volumeId} could not be attached in time: in use by ${holder} (attached)`,
     });
     expect(await holdersOf(volumeId)).toEqual([holder]);
   });
 
-  // Moto attaches whatever it is told to; EC2 refuses whoever comes second.
-  test.each(['VolumeInUse', 'IncorrectState'])('that EC2 answers %s for is asked for again', async (code) => {
+  // Moto accepts every attachment, but EC2 rejects the loser of a race, so the error is injected.
+  test.each(['VolumeInUse', 'IncorrectState'])('is requested again after the error %s', async (code) => {
     const tag = newTag();
     const [instanceId, volumeId] = await Promise.all([runInstance(ec2), createVolume(ec2, tag)]);
     const { attached, said } = attachTo(instanceId, tag, { client: refusingOnce(code) });
     expect(await attached).toMatchObject({ id: volumeId });
-    expect(said.map(({ reason }) => reason)).toEqual([`${code}: not now`, 'it was asked for']);
+    expect(said.map(({ reason }) => reason)).toEqual([`${code}: not now`, 'attachment requested']);
   });
 
-  test('that EC2 forbids is not asked for twice', async () => {
+  test('is not requested again after an authorization error', async () => {
     const tag = newTag();
     const [instanceId] = await Promise.all([runInstance(ec2), createVolume(ec2, tag)]);
     const client = refusingOnce('UnauthorizedOperation');
     await expect(attachTo(instanceId, tag, { client }).attached).rejects.toMatchObject({
       code: 'EC2_REFUSED',
-      message: 'EC2 did not do AttachVolume: UnauthorizedOperation: not now',
+      message: 'EC2 call AttachVolume failed: UnauthorizedOperation: not now',
     });
   });
 });
 
-describe('an elastic address', () => {
+describe('an Elastic IP', () => {
   const ADDRESS_KEY = 'picl-idp:elastic-address';
 
   async function machineOf(allocationId: string): Promise<string | undefined> {
     const { Addresses } = await ec2.send(new DescribeAddressesCommand({ AllocationIds: [allocationId] }));
-    return Addresses?.[0]?.InstanceId || undefined; // moto has an empty one where EC2 has none
+    return Addresses?.[0]?.InstanceId || undefined; // moto returns '' where EC2 omits the field
   }
 
-  test('with the tag of a machine is given to it, and stays so when asked for again', async () => {
+  test('is associated by its tag, and a second call changes nothing', async () => {
     const tag = newTag(ADDRESS_KEY);
     const [instanceId, { allocationId, address }] = await Promise.all([runInstance(ec2), allocateAddress(ec2, tag)]);
     for (let times = 0; times < 2; times += 1)
@@ -150,7 +150,7 @@ describe('an elastic address', () => {
     expect(await machineOf(allocationId)).toBe(instanceId);
   });
 
-  test('is taken from the machine before', async () => {
+  test('is moved from the previous instance', async () => {
     const tag = newTag(ADDRESS_KEY);
     const [before, after] = await Promise.all([runInstance(ec2), runInstance(ec2)]);
     const { allocationId } = await allocateAddress(ec2, tag);
@@ -159,12 +159,12 @@ describe('an elastic address', () => {
     expect(await machineOf(allocationId)).toBe(after);
   });
 
-  test('that is missing, or one of two, is not taken', async () => {
+  test('is not associated if it is missing or ambiguous', async () => {
     const tag = newTag(ADDRESS_KEY);
     const instanceId = await runInstance(ec2);
     await expect(associateAddress({ ec2 }, { tag, instanceId })).rejects.toMatchObject({
       code: 'ADDRESS_NOT_FOUND',
-      message: `one elastic address must have the tag picl-idp:elastic-address=${tag.value}, none has`,
+      message: `expected one Elastic IP with the tag picl-idp:elastic-address=${tag.value}, found none`,
     });
     const first = await allocateAddress(ec2, tag);
     await allocateAddress(ec2, tag);
@@ -173,7 +173,7 @@ describe('an elastic address', () => {
   });
 });
 
-/** A client whose first AttachVolume is refused. */
+/** Returns a client whose first AttachVolume call fails with `code`. */
 function refusingOnce(code: string): EC2Client {
   const client = ec2Of(moto);
   let refused = false;

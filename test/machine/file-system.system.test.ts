@@ -1,4 +1,4 @@
-/** The file system of a volume is made on a provably blank device and on nothing else. Disks are files: no rights are needed. */
+/** Tests that only provably blank devices are formatted. The disks are regular files, so root is not needed. */
 
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -28,7 +28,7 @@ const ATARI_TABLE = Buffer.from(
   'hex',
 );
 const ATARI_OFFSET = 450;
-/** What stands from byte 446 of a disk with one Linux partition, which begins at 1 MiB and is 1 MiB long. */
+/** An MBR partition table (from byte 446) with one 1 MiB Linux partition at offset 1 MiB. */
 const PARTITION_TABLE = Buffer.from(`0000000083000000${'00080000'.repeat(2)}${'00'.repeat(48)}55aa`, 'hex');
 const SYSTEM_PATH = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
 
@@ -136,7 +136,7 @@ test('an XFS that mkfs did not finish is reported with the command that formats 
   expect(probe(disk, 'UUID')).toBe(uuid);
 });
 
-describe('a device is not taken for blank', () => {
+describe('a device is not treated as blank', () => {
   test('if it is shorter than a sample', async () => {
     const disk = join(folder, 'short');
     writeNewVolume(disk, 4096, []);
@@ -164,18 +164,18 @@ describe('a device is not taken for blank', () => {
     ));
 });
 
-test('a disk on which no file system can be made is said with the words of mkfs', async () => {
+test('a mkfs failure is reported with its error output', async () => {
   const disk = blankDisk(join(folder, 'small'), 64);
   await expect(ensureFileSystem(disk)).rejects.toMatchObject({
     code: 'COMMAND_FAILED',
-    message: expect.stringMatching(/^mkfs\.xfs -q -K \S+ ended with 1: Filesystem must be larger than 300MB/),
+    message: expect.stringMatching(/^mkfs\.xfs -q -K \S+ exited with 1: Filesystem must be larger than 300MB/),
   });
 });
 
 describe('the device of a volume', () => {
   const soon = (waitMs: number) => ({ endsAt: Date.now() + waitMs, pollEveryMs: 5, now: Date.now });
 
-  test('is found by its id, once it appears', async () => {
+  test('is found by volume id once it appears', async () => {
     const devices = join(folder, 'devices');
     const device = deviceOf('vol-0123', devices, soon(10_000));
     nameDevice(devices, 'vol-0124', '/dev/null');
@@ -183,7 +183,7 @@ describe('the device of a volume', () => {
     expect(await device).toBe('/dev/zero');
   });
 
-  test('that leads nowhere is said to be missing when the time is over', async () => {
+  test('is reported as missing if its link is still dangling at the deadline', async () => {
     const link = join(folder, 'nvme-Amazon_Elastic_Block_Store_vol0125');
     await symlink('/dev/gone', link);
     await expect(deviceOf('vol-0125', folder, soon(20))).rejects.toMatchObject({

@@ -1,4 +1,4 @@
-/** What a machine starts for its log lines, beside its role. */
+/** Tests the logging units that user data starts. */
 
 import { expect, test } from '@jest/globals';
 import { createMachineGroup } from '../../lib/machine/machine-group.ts';
@@ -9,7 +9,7 @@ import { scriptOf } from '../../tools/topology/user-data.ts';
 import { IMAGE_WITH_LOGS } from '../logs/logs-alone.ts';
 import { DEV, onlyIn, PROD, regionOf, stackIn } from '../support/construct-stack.ts';
 
-/** The script of a machine without settings of its own, line by line. */
+/** Returns the user data lines of an instance that has no role settings. */
 function scriptIn(environment: Environment, role: MachineRole, units = IMAGE_WITH_LOGS.release.units) {
   const stack = stackIn(environment, regionOf(environment, 0));
   createMachineGroup(stack, 'Machines', {
@@ -41,21 +41,21 @@ const AGENT = [
   `systemctl enable --now --no-block picl-idp-log-agent.service ${CLEANER}`,
 ];
 
-test('a machine starts its agent and its cleaner, and its role waits for neither', () =>
+test('starts the agent and the cleaner without blocking the service', () =>
   expect(scriptIn(PROD, 'keysigner')).toEqual([...AGENT, 'systemctl enable --now picl-idp-keysigner.service']));
 
-test('a machine whose image has no program for its role sends what the system says', () =>
+test('starts the agent even if the image has no service for the role', () =>
   expect(scriptIn(PROD, 'generator')).toEqual([
     ...AGENT.map((line) => line.replace('=keysigner', '=generator')),
     '# picl-idp-generator.service is not started: the release in this image has no such unit.',
   ]));
 
-test('an image without an agent starts none, and is told nothing of it', () =>
+test('neither configures nor starts the agent if the image lacks it', () =>
   expect(scriptIn(PROD, 'keysigner', ['picl-idp-keysigner.service'])).toEqual([
     'systemctl enable --now picl-idp-keysigner.service',
   ]));
 
-test('where no log router is, files are cleaned and sent nowhere', () =>
+test('starts only the cleaner if the environment has no log routers', () =>
   expect(scriptIn(DEV, 'keysigner')).toEqual([
     `systemctl enable --now --no-block ${CLEANER}`,
     'systemctl enable --now picl-idp-keysigner.service',

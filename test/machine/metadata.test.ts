@@ -1,4 +1,4 @@
-/** A machine learns who it is by version 2 of the metadata service, or says why not. */
+/** Tests the IMDSv2 client against a local fake. */
 
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { readMachineIdentity, readSubnetOf } from '../../app/machine/metadata.ts';
@@ -17,25 +17,25 @@ async function placeFrom(answers: Readonly<Record<string, string>>) {
   return readMachineIdentity({ AWS_EC2_METADATA_SERVICE_ENDPOINT: metadata.url });
 }
 
-test('a machine learns its instance and its zone, with a token', async () =>
+test('reads the instance id and zone with a session token', async () =>
   expect(await placeFrom(ANSWERS)).toEqual({ instanceId: 'i-0123456789abcdef0', zone: 'us-east-1a' }));
 
-test('an answer that is no instance id is refused', () =>
+test('rejects a malformed instance id', () =>
   expect(placeFrom({ ...ANSWERS, 'instance-id': '<html>' })).rejects.toMatchObject({
     code: 'METADATA_UNAVAILABLE',
-    message: 'the instance metadata service is of no use: it calls this instance "<html>"',
+    message: 'cannot read instance metadata: invalid instance ID "<html>"',
   }));
 
-test('a service without the zone is refused', () =>
+test('fails if the zone is missing', () =>
   expect(placeFrom({ 'instance-id': ANSWERS['instance-id'] })).rejects.toMatchObject({
     code: 'METADATA_UNAVAILABLE',
-    message: 'the instance metadata service is of no use: it does not know placement/availability-zone',
+    message: 'cannot read instance metadata: no value for placement/availability-zone',
   }));
 
-test('off AWS there is nobody to ask', () =>
+test('fails if the metadata service is unreachable', () =>
   expect(readMachineIdentity({ AWS_EC2_METADATA_SERVICE_ENDPOINT: 'http://127.0.0.1:1' })).rejects.toMatchObject({
     code: 'METADATA_UNAVAILABLE',
-    message: 'the instance metadata service is of no use: it did not answer /latest/api/token',
+    message: 'cannot read instance metadata: no response to /latest/api/token',
   }));
 
 describe('the subnet of an interface', () => {
@@ -47,15 +47,15 @@ describe('the subnet of an interface', () => {
   };
   const NAME = `network/interfaces/macs/${MAC}/subnet-ipv4-cidr-block`;
 
-  test('is told by its hardware address', async () =>
+  test('is looked up by MAC address', async () =>
     expect(await subnetFrom({ [NAME]: '10.20.40.0/26' })).toBe('10.20.40.0/26'));
 
-  test('is unknown as long as the service does not know the interface', async () =>
+  test('is undefined until the metadata service lists the interface', async () =>
     expect(await subnetFrom(ANSWERS)).toBeUndefined());
 
-  test('is refused when it is none', () =>
+  test('is rejected if it is not a CIDR range', () =>
     expect(subnetFrom({ [NAME]: '10.20.40.0' })).rejects.toMatchObject({
       code: 'METADATA_UNAVAILABLE',
-      message: 'the instance metadata service is of no use: it calls the subnet of 02:8f:12:5a:00:01 "10.20.40.0"',
+      message: 'cannot read instance metadata: invalid subnet for 02:8f:12:5a:00:01 "10.20.40.0"',
     }));
 });

@@ -1,4 +1,4 @@
-/** What tests of a machine need around it: EC2 as moto models it, instance metadata, volumes that are loop devices. */
+/** Fixtures for instance tests: EC2 resources in moto, a fake metadata service, and loop devices as volumes. */
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, truncateSync } from 'node:fs';
@@ -27,14 +27,14 @@ export function ec2Of({ environment }: Moto): EC2Client {
   });
 }
 
-/** @returns its id. */
+/** @returns the instance ID. */
 export async function runInstance(ec2: EC2Client): Promise<string> {
   const image = { ImageId: 'ami-12c6146b', InstanceType: 't4g.micro', MinCount: 1, MaxCount: 1 } as const;
   const { Instances } = await ec2.send(new RunInstancesCommand({ ...image, Placement: { AvailabilityZone: ZONE } }));
   return given(Instances?.[0]?.InstanceId);
 }
 
-/** @returns its id. */
+/** @returns the volume ID. */
 export async function createVolume(ec2: EC2Client, tag: Tag, zone = ZONE): Promise<string> {
   const tags = [tagged('volume', tag)];
   const command = new CreateVolumeCommand({ AvailabilityZone: zone, Size: 1, TagSpecifications: tags });
@@ -52,18 +52,18 @@ function tagged(type: ResourceType, { key, value }: Tag) {
 }
 
 function given(value: string | undefined): string {
-  if (value === undefined) throw new TypeError('moto answered without an id');
+  if (value === undefined) throw new TypeError('moto returned no id');
   return value;
 }
 
-/** A log that keeps what was said. */
+/** A logger that records its info lines. */
 export function listeningLog(): { log: Log; said: Record<string, unknown>[] } {
   const said: Record<string, unknown>[] = [];
   const info = (fields: Record<string, unknown>, msg: string) => said.push({ ...fields, msg });
   return { log: { info } as unknown as Log, said };
 }
 
-/** The instance metadata service as far as version 2 of it tells a machine who it is. Moto's answers the same to all. */
+/** Starts a fake IMDSv2 server. Moto's metadata service cannot distinguish instances. */
 export async function startMetadata(
   answers: Readonly<Record<string, string>>,
 ): Promise<{ url: string; close(): void }> {
@@ -95,13 +95,13 @@ export function blankDisk(path: string, mebibytes = 320): string {
 
 export interface LoopDevice {
   readonly device: string;
-  /** Tells the kernel that the file below has grown. */
+  /** Enlarges the backing file and updates the device's capacity. */
   grow(mebibytes: number): void;
-  /** Unmounts whatever is mounted of it, and lets the device go. */
+  /** Unmounts and releases the device. */
   detach(): void;
 }
 
-/** Shows a file as a block device, as the kernel shows a volume that was attached. For root alone. */
+/** Exposes a file as a block device, like an attached volume. Requires root. */
 export function loopDevice(file: string): LoopDevice {
   const device = execFileSync('losetup', ['--find', '--show', file], { encoding: 'utf8' }).trim();
   return {
@@ -121,7 +121,7 @@ export function loopDevice(file: string): LoopDevice {
   };
 }
 
-/** What udev does when a volume's device appears. */
+/** Creates the by-id symlink that udev creates for an EBS volume. */
 export function nameDevice(devicesFolder: string, volumeId: string, device: string): void {
   mkdirSync(devicesFolder, { recursive: true });
   symlinkSync(device, join(devicesFolder, `nvme-Amazon_Elastic_Block_Store_${volumeId.replace('-', '')}`));

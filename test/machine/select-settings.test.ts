@@ -1,4 +1,4 @@
-/** What machines are told when the release in their image is older than the sources of the templates: what it needs, and nothing that it would refuse. */
+/** Tests how settings are adapted when an image's release is older than the templates. */
 
 import { describe, expect, test } from '@jest/globals';
 import { NotBaked } from '../../lib/machine/not-baked.ts';
@@ -17,7 +17,7 @@ const SINK = { MAIL_SINK_LISTEN_HOST: '0.0.0.0', MAIL_SINK_HTTP_PORT: '8025', MA
 
 const BEFORE: RecordedRelease = { units: ['picl-idp-webhead.service'], settings: {} };
 
-/** What a mail sink is told whose release knows other settings than these sources do. */
+/** Selects the mail sink's settings for a release whose schema differs from this checkout's. */
 function selectForSink(
   changes: KnownSettings,
   { without, settings = SINK }: { without?: string; settings?: Settings } = {},
@@ -28,8 +28,8 @@ function selectForSink(
   return { selected: selected[0]?.settings, refusals };
 }
 
-describe('a release', () => {
-  test('of these sources is told what differs from its defaults, in the order of its settings', () => {
+describe('settings selection', () => {
+  test('writes only non-default values, in schema order', () => {
     expect(selectForSink({})).toEqual({ selected: SINK, refusals: [] });
     expect(selectForSink({}, { settings: { MAIL_SINK_LOG_LEVEL: 'info', ...SINK } })).toEqual({
       selected: SINK,
@@ -39,45 +39,45 @@ describe('a release', () => {
     expect(Object.keys(selected ?? {})).toEqual([...Object.keys(SINK), 'MAIL_SINK_LOG_LEVEL']);
   });
 
-  test('without a default is told the default of today', () =>
+  test('writes the current default if the release requires the setting', () =>
     expect(selectForSink({ MAIL_SINK_LOG_LEVEL: 'required' }).selected).toEqual({
       ...SINK,
       MAIL_SINK_LOG_LEVEL: 'info',
     }));
 
-  test('with another default is told the one of today', () =>
+  test('writes the current default if the release has a different one', () =>
     expect(selectForSink({ MAIL_SINK_LOG_LEVEL: { default: 'warn' } }).selected).toEqual({
       ...SINK,
       MAIL_SINK_LOG_LEVEL: 'info',
     }));
 
-  test('that does not know a setting yet goes on without its default', () =>
+  test('omits a default value that the release does not support', () =>
     expect(selectForSink({}, { without: 'MAIL_SINK_LOG_LEVEL' })).toEqual({ selected: SINK, refusals: [] }));
 
-  test('is refused a value for a setting that it does not know', () =>
+  test('rejects a non-default value that the release does not support', () =>
     expect(selectForSink({}, { without: 'MAIL_SINK_SMTP_PORT' }).refusals).toEqual([
-      'MAIL_SINK_SMTP_PORT is no setting of it',
+      'MAIL_SINK_SMTP_PORT is not supported by the release',
     ]));
 
-  test('that needs a setting which is gone since is refused', () =>
+  test('rejects a release that requires a removed setting', () =>
     expect(selectForSink({ MAIL_SINK_FOLDER: 'required' }).refusals).toEqual([
-      'MAIL_SINK_FOLDER is required by it, and these sources have none',
+      'MAIL_SINK_FOLDER is required by the release, but this checkout does not set it',
     ]));
 
-  test('that lacks a program is refused, whatever that program would be told', () => {
+  test('rejects a release that has no unit for the role', () => {
     const files = [{ name: 'mail-sink', settings: SINK }];
     expect(selectFiles({ role: 'mail-sink', files }, BEFORE)).toEqual({
       selected: [],
-      refusals: ['it has no picl-idp-mail-sink.service'],
+      refusals: ['the release has no picl-idp-mail-sink.service'],
     });
   });
 
-  test.each(['log-router', 'generator'] as const)('from before there was a program for a %s has it idle', (role) => {
+  test.each(['log-router', 'generator'] as const)('leaves a %s idle if the release predates its service', (role) => {
     const files = [{ name: role, settings: { ANY: '1' } }];
     expect(selectFiles({ role, files }, BEFORE)).toEqual({ selected: [], refusals: [] });
   });
 
-  test('is told what has no effect any more only where it does not start without', () => {
+  test('writes an obsolete setting only if the release requires it', () => {
     const { settings, forOlderReleases = {} } = dbwriterPlan(PROD, regionOf(PROD, 0));
     const files = [{ name: 'dbwriter', settings, forOlderReleases }];
     const selectedBy = (dbwriter: KnownSettings) =>
@@ -90,12 +90,12 @@ describe('a release', () => {
   });
 });
 
-describe('prod, whose images are recorded', () => {
+describe('an environment with recorded images', () => {
   const [newest] = fixtureEnvironments().recordedImages.service;
   const id = newest === undefined ? 'none' : releaseIn(newest);
   const known = `releases.${id}.settings`;
 
-  test('is refused settings that are new since, each named once with its role and what to do', () => {
+  test('fails with one error that lists each unsupported setting, its role and the fix', () => {
     const changes = {
       [`${known}.webhead.WEBHEAD_REDIRECT_DOMAIN`]: undefined,
       [`${known}.keysigner.KEYSIGNER_DOMAIN`]: undefined,
@@ -103,14 +103,14 @@ describe('prod, whose images are recorded', () => {
     };
     expect(() => stacksAfter(changes, 'prod')).toThrow(
       new NotBaked([
-        `prod keysigner, release ${id}: KEYSIGNER_DOMAIN is no setting of it`,
-        `prod dbwriter, release ${id}: DBWRITER_COLOUR is required by it, and these sources have none`,
-        `prod webhead, release ${id}: WEBHEAD_REDIRECT_DOMAIN is no setting of it`,
+        `prod keysigner, release ${id}: KEYSIGNER_DOMAIN is not supported by the release`,
+        `prod dbwriter, release ${id}: DBWRITER_COLOUR is required by the release, but this checkout does not set it`,
+        `prod webhead, release ${id}: WEBHEAD_REDIRECT_DOMAIN is not supported by the release`,
       ]),
     );
   });
 
-  test('is told a default that changed since, and none that did not', () => {
+  test('writes only the defaults that have changed since the release', () => {
     const changes = {
       [`${known}.webhead.WEBHEAD_STRETCHER_WAITING_MAX`]: { default: '50' },
       [`${known}.webhead.WEBHEAD_STRETCHER_WAIT_MS_MAX`]: { default: '15000' },

@@ -1,4 +1,4 @@
-/** A machine that is replaced takes back what was kept for it, and can take nothing that was kept for another one. */
+/** Tests the stateful instance construct: replacement, retention and attachment permissions. */
 
 import { expect, test } from '@jest/globals';
 import type { Stack } from 'aws-cdk-lib';
@@ -39,7 +39,7 @@ function keep(options: Partial<StatefulMachineProps>): { readonly machine: State
   return { machine, stack };
 }
 
-test('a deploy replaces it by instance refresh, the old machine first, since two cannot hold one volume', () => {
+test('a deploy terminates the old instance first, to free the volume', () => {
   const group = onlyIn(keep({}).stack, 'AWS::AutoScaling::AutoScalingGroup');
   expect(group.Properties).toMatchObject({ MinSize: '1', MaxSize: '1' });
   expect(group.UpdatePolicy.AutoScalingInstanceRefresh.Preferences).toMatchObject({
@@ -48,18 +48,18 @@ test('a deploy replaces it by instance refresh, the old machine first, since two
   });
 });
 
-test('one that operators replace starts empty and has no update policy', () => {
+test('an operator-managed group starts empty and has no update policy', () => {
   const group = onlyIn(keep({ replacedBy: 'operators' }).stack, 'AWS::AutoScaling::AutoScalingGroup');
   expect(group.Properties).toMatchObject({ MinSize: '0', MaxSize: '1' });
   expect(group).not.toHaveProperty('UpdatePolicy');
 });
 
-test('a change never trades its volume for an empty one, even where the volume may go with its stack', () => {
+test('the volume is retained on replacement, even without keepsData', () => {
   const volume = onlyIn(keep({}).stack, 'AWS::EC2::Volume');
   expect([volume.DeletionPolicy, volume.UpdateReplacePolicy]).toEqual(['Delete', 'Retain']);
 });
 
-test('it is told to take its elastic address, which is known by a tag of its own', () => {
+test('user data identifies the Elastic IP by its tag', () => {
   const { machine, stack } = keep({ elasticAddress: true });
   const { Properties } = onlyIn(stack, 'AWS::EC2::EIP');
   expect(Properties.Tags).toContainEqual({ Key: 'picl-idp:elastic-address', Value: 'dev/box' });
@@ -69,7 +69,7 @@ test('it is told to take its elastic address, which is known by a tag of its own
   expect(machine.elasticAddress).toMatch(/Token/);
 });
 
-test('it may give no other address to itself, and its address to no other machine', () => {
+test('the role can associate only its own Elastic IP, and only with its own instance', () => {
   const { stack } = keep({ elasticAddress: true });
   const [{ PolicyDocument }] = onlyIn(stack, 'AWS::IAM::Role').Properties.Policies;
   const statements = PolicyDocument.Statement.filter(({ Action }: { Action: readonly string[] }) =>
@@ -95,15 +95,15 @@ test('it may give no other address to itself, and its address to no other machin
   ]);
 });
 
-test('without an elastic address it has none to tell, and no public one', () => {
+test('without an Elastic IP, the instance has no public address and the getter throws', () => {
   const { machine, stack } = keep({});
-  expect(() => machine.elasticAddress).toThrow('dev-us-east-1-test/Machine has no elastic address');
+  expect(() => machine.elasticAddress).toThrow('dev-us-east-1-test/Machine has no Elastic IP');
   expect(resourcesIn(stack, 'AWS::EC2::EIP')).toEqual([]);
   expect(onlyIn(stack, 'AWS::EC2::LaunchTemplate').Properties.LaunchTemplateData).not.toHaveProperty(
     'NetworkInterfaces',
   );
 });
 
-test('a mount point that its program would refuse is refused before a template is written', () => {
+test('an invalid mount point fails synthesis', () => {
   expect(() => keep({ mountPoint: 'var/lib' })).toThrow('ATTACH_MOUNT_POINT: got "var/lib", allowed: an absolute path');
 });

@@ -1,4 +1,4 @@
-/** What rings: the alarms that AWS's own metrics can give, and those that would ring for nothing. */
+/** Tests the alarms on AWS metrics, the budget and the dashboard. */
 
 import { describe, expect, test } from '@jest/globals';
 import { Fn } from 'aws-cdk-lib';
@@ -20,25 +20,25 @@ function alarmOf(props: Partial<AlarmProps>): Record<string, unknown> {
 }
 
 describe('an alarm', () => {
-  test('is called by its place and its article, and leads to the article', () =>
+  test('is named after its environment, region and runbook entry, and links to that entry', () =>
     expect(alarmOf({ which: 'use1-az1' })).toMatchObject({
       AlarmName: 'prod us-east-1 / It is quiet / use1-az1',
-      AlarmDescription: 'It is quiet. What to do: docs/runbook.md#it-is-quiet',
+      AlarmDescription: 'It is quiet. Runbook: docs/runbook.md#it-is-quiet',
     }));
 
-  test('tells its topic when it rings and when it is over', () =>
+  test('notifies its topic when it fires and when it clears', () =>
     expect(alarmOf({})).toMatchObject({ AlarmActions: ['arn:topic'], OKActions: ['arn:topic'] }));
 
-  test('looks at a minute, and at nothing when nobody sends its metric', () =>
+  test('defaults to one-minute periods and treats missing data as not breaching', () =>
     expect(alarmOf({})).toMatchObject({ Period: 60, TreatMissingData: 'notBreaching', EvaluationPeriods: 2 }));
 
-  test('takes a percentile as what it is', () => {
+  test('uses an extended statistic for a percentile', () => {
     const properties = alarmOf({ metric: { ...REQUESTS, statistic: 'p99' } });
     expect(properties).toMatchObject({ ExtendedStatistic: 'p99' });
     expect(properties).not.toHaveProperty('Statistic');
   });
 
-  test('can compute over metrics', () =>
+  test('supports metric math', () =>
     expect(
       alarmOf({ metric: { expression: 'all / 2', label: 'half', of: { all: REQUESTS } }, periodSeconds: 300 }),
     ).toMatchObject({
@@ -52,60 +52,60 @@ describe('an alarm', () => {
       ],
     }));
 
-  test('whose name would be known only after a deploy is refused', () =>
+  test('is rejected if its name contains a token', () =>
     expect(() => alarmOf({ which: Fn.ref('Volume') })).toThrow(
       /^the name of alarm Quiet must be a literal, got "prod /,
     ));
 });
 
 describe('prod', () => {
-  test('asks of each cluster whether it answers, how fast, from every zone, and whether enough of it runs', () =>
-    expect(ringingIn('prod-us-west-2-monitoring', /keysigner|Keysigners/i)).toEqual([
-      'A balancer turns connections away / keysigner',
-      'A certificate runs out / keysigner',
-      'A cluster has too few machines / keysigner',
-      'A cluster is busy / keysigner',
-      'Keysigners answer with errors',
-      'Keysigners are gone from a zone / usw2-az1',
-      'Keysigners are gone from a zone / usw2-az2',
-      'Keysigners are gone from a zone / usw2-az3',
-      'Keysigners are slow',
+  test('monitors the errors, latency, zones and capacity of each cluster', () =>
+    expect(ringingIn('prod-us-west-2-monitoring', /keysigner/i)).toEqual([
+      'ACM certificate expires soon / keysigner',
+      'Auto Scaling group is below minimum size / keysigner',
+      'Keysigner 5xx rate is high',
+      'Keysigner latency is high',
+      'Load balancer is rejecting connections / keysigner',
+      'No healthy keysigner in a zone / usw2-az1',
+      'No healthy keysigner in a zone / usw2-az2',
+      'No healthy keysigner in a zone / usw2-az3',
+      'Service CPU is high / keysigner',
     ]));
 
-  test('counts errors among the answers to clients, not among those to health checks', () => {
-    const metrics = items(alarmNamed('prod us-east-1 / Webheads answer with errors')['Metrics']).map(members);
+  test('excludes health checks from the error rate', () => {
+    const metrics = items(alarmNamed('prod us-east-1 / Webhead 5xx rate is high')['Metrics']).map(members);
     const dimensionsOf = (id: string) => {
       const metric = members(members(metrics.find(({ Id }) => Id === id)?.['MetricStat'])['Metric']);
       return items(metric['Dimensions']).map((dimension) => members(dimension)['Name']);
     };
     expect(dimensionsOf('target')).toEqual(['LoadBalancer', 'TargetGroup']);
     expect(dimensionsOf('requests')).toEqual(['LoadBalancer', 'TargetGroup']);
-    // What the balancer answers itself belongs to no target.
+    // Errors from the load balancer itself have no target group.
     expect(dimensionsOf('balancer')).toEqual(['LoadBalancer']);
   });
 
-  test('is told when webheads have grown as far as they may', () => {
+  test('has an alarm for webheads at their maximum count', () => {
     const { Threshold, EvaluationPeriods, Dimensions } = alarmNamed(
-      'prod us-east-1 / A cluster is at its largest / webhead',
+      'prod us-east-1 / Auto Scaling group is at maximum size / webhead',
     );
     expect([Threshold, EvaluationPeriods]).toEqual([8, 15]);
     expect(Dimensions).toEqual([{ Name: 'AutoScalingGroupName', Value: expect.anything() }]);
   });
 
-  test('asks of each ring node whether its machine runs, is well and not busy, and whether its volume moves', () =>
+  test('monitors the instance, status checks, CPU and volume of each Cassandra node', () =>
     expect(ringingIn('prod-us-east-2-monitoring', /./)).toEqual([
-      'A machine fails its checks / ring-7',
-      'A ring node is busy / ring-7',
-      'A ring node is down / ring-7',
-      'A ring volume stands still / ring-7',
+      'Cassandra EBS volume is stalled / ring-7',
+      'Cassandra node CPU is high / ring-7',
+      'Cassandra node is down / ring-7',
+      'EC2 status check failed / ring-7',
     ]));
 
-  test('asks for every region from the one that Route 53 tells, by the names of the regions', () => {
-    expect(ringingIn('prod-us-east-1-monitoring', /region/)).toEqual([
-      'A region does not answer / us-east-1',
-      'A region does not answer / us-west-2',
+  test('monitors every serving region from us-east-1, which has the Route 53 metrics', () => {
+    expect(ringingIn('prod-us-east-1-monitoring', /region/i)).toEqual([
+      'Region health check is failing / us-east-1',
+      'Region health check is failing / us-west-2',
     ]);
-    expect(ringingIn('prod-us-west-2-monitoring', /region/)).toEqual([]);
+    expect(ringingIn('prod-us-west-2-monitoring', /region/i)).toEqual([]);
     const [other, ...more] = resourcesOf(sharedStacks(), 'AWS::Route53::HealthCheck').filter(
       ({ stack }) => stack.name === 'prod-us-east-1-monitoring',
     );
@@ -117,26 +117,28 @@ describe('prod', () => {
     });
   });
 
-  test('is told of backups that failed, of copies that did not arrive, and of a day without any', () =>
-    expect(ringingIn('prod-us-west-2-monitoring', /backup/)).toEqual([
-      'A backup failed',
-      'A copy of a backup failed',
-      'No backup was made for a day',
+  test('has alarms for failed backups, failed copies and missing backups', () =>
+    expect(ringingIn('prod-us-west-2-monitoring', /backup/i)).toEqual([
+      'Backup copy job failed',
+      'Backup job failed',
+      'Daily backup is missing',
     ]));
 
-  test('is told of the certificate of the search domain, once', () =>
+  test('monitors the OpenSearch certificate only in the primary region', () =>
     expect(
-      ['prod-us-east-1-monitoring', 'prod-us-west-2-monitoring'].map((name) => ringingIn(name, /runs out . search/)),
-    ).toEqual([['A certificate runs out / search'], []]));
+      ['prod-us-east-1-monitoring', 'prod-us-west-2-monitoring'].map((name) =>
+        ringingIn(name, /expires soon . search/),
+      ),
+    ).toEqual([['ACM certificate expires soon / search'], []]));
 
-  test('goes on ringing for a certificate that has ended, although its metric ends as well', () =>
-    expect(alarmNamed('prod us-east-1 / A certificate runs out / webhead')).toMatchObject({
+  test('keeps a certificate alarm firing after expiry, when the metric stops', () =>
+    expect(alarmNamed('prod us-east-1 / ACM certificate expires soon / webhead')).toMatchObject({
       TreatMissingData: 'ignore',
       Threshold: 21,
     }));
 
-  test('treats silence of a zone as bad news', () =>
-    expect(alarmNamed('prod us-east-1 / Webheads are gone from a zone / use1-az1')).toMatchObject({
+  test('treats missing data from a zone as breaching', () =>
+    expect(alarmNamed('prod us-east-1 / No healthy webhead in a zone / use1-az1')).toMatchObject({
       TreatMissingData: 'breaching',
       Threshold: 1,
       ComparisonOperator: 'LessThanThreshold',
@@ -184,7 +186,7 @@ test("every alarm is within CloudWatch's limits: seven days, or one day with per
 test('the stalled-volume alarm watches the Auto Scaling group, so it follows a replaced volume', () => {
   const stalled = resourcesOf(sharedStacks(), 'AWS::CloudWatch::Alarm')
     .map(({ resource }) => members(resource.Properties))
-    .filter(({ AlarmName }) => String(AlarmName).includes('A ring volume stands still'));
+    .filter(({ AlarmName }) => String(AlarmName).includes('Cassandra EBS volume is stalled'));
   expect(stalled).not.toEqual([]);
   for (const alarm of stalled) {
     expect(alarm).toMatchObject({
@@ -206,29 +208,29 @@ test('data stacks still export the volume ids that deployed monitoring stacks im
 });
 
 describe('loadtest', () => {
-  test('can ring for a busy ring node, whose load is told every five minutes only', () => {
+  test('uses five-minute periods for Cassandra CPU, because detailed monitoring is off', () => {
     const monitored = resourcesOf(sharedStacks(), 'AWS::EC2::LaunchTemplate').filter(
       ({ stack }) => stack.name === 'loadtest-us-east-1-data',
     );
     expect(monitored.map(({ resource }) => members(resource.Properties?.['LaunchTemplateData'])['Monitoring'])).toEqual(
       [{ Enabled: false }, { Enabled: false }, { Enabled: false }],
     );
-    expect(alarmNamed('loadtest us-east-1 / A ring node is busy / ring-1')).toMatchObject({
+    expect(alarmNamed('loadtest us-east-1 / Cassandra node CPU is high / ring-1')).toMatchObject({
       Period: 300,
       EvaluationPeriods: 3,
     });
   });
 
-  test('does not ask for a machine in each zone, since it has fewer machines than zones', () => {
-    expect(ringingIn('loadtest-us-east-1-monitoring', /gone from a zone/)).toEqual([]);
-    expect(ringingIn('loadtest-us-east-1-monitoring', /too few/)).toHaveLength(4);
+  test('has no per-zone alarms, because it has fewer instances than zones', () => {
+    expect(ringingIn('loadtest-us-east-1-monitoring', /^No healthy .* in a zone/)).toEqual([]);
+    expect(ringingIn('loadtest-us-east-1-monitoring', /below minimum size/)).toHaveLength(4);
   });
 
-  test('does not ask for backups or for mail, having neither', () =>
-    expect(ringingIn('loadtest-us-east-1-monitoring', /backup|mail|bounce/)).toEqual([]));
+  test('has no backup or email alarms', () =>
+    expect(ringingIn('loadtest-us-east-1-monitoring', /backup|mail|bounce|complaint/i)).toEqual([]));
 });
 
-test('a budget is named by its article, and its owner hears before and after', () => {
+test('a budget is named after its runbook entry, and notifies on actual and forecast spend', () => {
   const budgets = resourcesOf(sharedStacks(), 'AWS::Budgets::Budget').map(({ resource }) => resource.Properties);
   expect(budgets.map((budget) => members(budget?.['Budget'])['BudgetName'])).toEqual([
     expect.stringMatching(/^dev \/ The budget is nearly spent \/ \w{6}$/),
@@ -243,7 +245,7 @@ test('a budget is named by its article, and its owner hears before and after', (
   }
 });
 
-test('the dashboard shows every region of an environment, its witness too, and no other', () => {
+test("the dashboard shows exactly the environment's regions, including the witness", () => {
   const [body] = resourcesOf(sharedStacks(), 'AWS::CloudWatch::Dashboard')
     .filter(({ stack }) => stack.environment === 'prod')
     .map(({ resource }) => JSON.parse(String(resource.Properties?.['DashboardBody'])));
@@ -251,7 +253,7 @@ test('the dashboard shows every region of an environment, its witness too, and n
   expect(new Set(regions)).toEqual(new Set(['us-east-1', 'us-west-2', 'us-east-2']));
 });
 
-/** What an alarm is called after its place. */
+/** Returns a stack's matching alarm names, sorted and without the environment and region prefix. */
 function ringingIn(stackName: string, pattern: RegExp): readonly string[] {
   return resourcesOf(sharedStacks(), 'AWS::CloudWatch::Alarm')
     .filter(({ stack }) => stack.name === stackName)

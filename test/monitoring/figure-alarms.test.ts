@@ -1,4 +1,4 @@
-/** Alarms on figures of log lines: each looks at a metric that log routers send, and none stands where nobody sends any. */
+/** Tests that alarms on log-based metrics exist exactly where log routers publish those metrics. */
 
 import { describe, expect, test } from '@jest/globals';
 import { createLineFigures } from '../../app/log-router/metrics/line-figures.ts';
@@ -14,7 +14,7 @@ function prodOnFirstRelease(kinds: readonly ('service' | 'ring')[]): readonly As
   return stacksAfter({ [`releases.${first}`]: readsOf('a014994'), ...records }, 'prod');
 }
 
-/** The alarms of a stack on our own metrics, by what they are called after their place. */
+/** Returns a stack's alarms on custom metrics, keyed by name without the environment and region prefix. */
 function alarmsIn(stackName: string, stacks: readonly AssembledStack[]) {
   const own = resourcesOf(stacks, 'AWS::CloudWatch::Alarm')
     .filter(({ stack }) => stack.name === stackName)
@@ -23,15 +23,15 @@ function alarmsIn(stackName: string, stacks: readonly AssembledStack[]) {
   return new Map(own.map((alarm) => [String(alarm['AlarmName']).replace(/^.*? \/ /, ''), alarm]));
 }
 
-const OF_REGION = ['A ring node misses writes', 'Log lines were lost', 'Processes end and start again'];
+const OF_REGION = ['Cassandra hint window is exceeded', 'Log lines were lost', 'Service processes are crash-looping'];
 const ofNode = (name: string) => [
-  `A ring node's certificate runs out / ${name}`,
-  `A ring node's repair is late / ${name}`,
-  `A ring volume fills up / ${name}`,
+  `Cassandra certificate expires soon / ${name}`,
+  `Cassandra repair is overdue / ${name}`,
+  `Cassandra disk usage is high / ${name}`,
 ];
-const ofRouter = (name: string) => [`Log lines wait / ${name}`, `The search refuses log lines / ${name}`];
+const ofRouter = (name: string) => [`Log delivery is delayed / ${name}`, `OpenSearch is rejecting log lines / ${name}`];
 
-test('a region asks for each of its ring nodes and log routers, and once for what nobody should do', () =>
+test('a region has alarms for each Cassandra node, each log router and the regional error counters', () =>
   expect([...alarmsIn('loadtest-us-west-2-monitoring', sharedStacks()).keys()].sort()).toEqual(
     [
       ...OF_REGION,
@@ -40,7 +40,7 @@ test('a region asks for each of its ring nodes and log routers, and once for wha
     ].sort(),
   ));
 
-test('each alarm on lines looks at a metric that routers make of them', () => {
+test('every alarm uses a metric and dimensions that routers publish', () => {
   const figures = createLineFigures(() => 0);
   const ringNode = {
     node: 'ring-4',
@@ -63,22 +63,24 @@ test('each alarm on lines looks at a metric that routers make of them', () => {
 });
 
 describe('prod', () => {
-  test('has none of them while its recorded images have no log router', () => {
+  test('has no log-based alarms if its recorded images have no log router', () => {
     const stacks = prodOnFirstRelease(['service', 'ring']);
     const regions = ['us-east-1', 'us-west-2', 'us-east-2'];
     expect(regions.flatMap((region) => [...alarmsIn(`prod-${region}-monitoring`, stacks).keys()])).toEqual([]);
   });
 
-  test('asks in its primary region for the witness, whose silence is bad news, and for archives', () => {
+  test('monitors the archive, and monitors the witness from the primary region with missing data as breaching', () => {
     const stacks = sharedStacks();
     const primary = alarmsIn('prod-us-east-1-monitoring', stacks);
     expect([...primary.keys()].filter((name) => /ring-7|archive/.test(name)).sort()).toEqual([
-      'A ring node does not answer / ring-7',
-      ...ofNode('ring-7'),
-      'Log lines wait / log-router-1, archive',
-      'Log lines wait / log-router-2, archive',
+      'Cassandra certificate expires soon / ring-7',
+      'Cassandra disk usage is high / ring-7',
+      'Cassandra node is unhealthy / ring-7',
+      'Cassandra repair is overdue / ring-7',
+      'Log delivery is delayed / log-router-1, archive',
+      'Log delivery is delayed / log-router-2, archive',
     ]);
-    expect(primary.get('A ring node does not answer / ring-7')).toMatchObject({
+    expect(primary.get('Cassandra node is unhealthy / ring-7')).toMatchObject({
       TreatMissingData: 'breaching',
       ComparisonOperator: 'LessThanThreshold',
       Threshold: 1,
@@ -87,9 +89,9 @@ describe('prod', () => {
     expect([...alarmsIn('prod-us-west-2-monitoring', stacks).keys()].filter((name) => /ring-7/.test(name))).toEqual([]);
   });
 
-  test('does not ask for ring nodes whose images cannot tell', () => {
+  test('has no log-based alarms for Cassandra nodes whose image has no log agent', () => {
     const names = [...alarmsIn('prod-us-east-1-monitoring', prodOnFirstRelease(['ring'])).keys()];
-    expect(names).toContain('Log lines wait / log-router-1');
+    expect(names).toContain('Log delivery is delayed / log-router-1');
     expect(names.filter((name) => /ring-\d/.test(name))).toEqual([]);
   });
 });

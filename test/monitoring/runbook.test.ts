@@ -1,4 +1,4 @@
-/** The runbook and the alarms hold each other: no alarm without its article, no article without its alarm. */
+/** Tests that every alarm has a runbook entry, and every entry has an alarm. */
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
@@ -6,7 +6,7 @@ import { anchorOf } from '../../lib/monitoring/runbook.ts';
 import { type AssembledStack, items, resourcesOf, type TemplateValue } from '../../operator/assembly.ts';
 import { projectStacks, sharedStacks } from '../topology/support/assembly.ts';
 
-const PARTS = ['What it means.', 'First look.', 'Likely causes.', 'What to do.', 'Over when.'];
+const PARTS = ['What it means.', 'First checks.', 'Likely causes.', 'What to do.', 'Resolved when.'];
 
 const text = readFileSync('docs/runbook.md', 'utf8');
 const [, ...sections] = text.split(/^## /m);
@@ -21,7 +21,7 @@ const alarmsOf = (stacks: readonly AssembledStack[]) =>
     properties: resource.Properties ?? {},
   }));
 const alarms = alarmsOf(sharedStacks());
-/** With those of regions/, for what must hold in every deployment. */
+/** Includes the alarms of `regions/`, for checks that apply to every deployment. */
 const allAlarms = [...alarms, ...alarmsOf(projectStacks())];
 
 test('every alarm links to a runbook entry: add the missing ones to docs/runbook.md', () => {
@@ -31,7 +31,7 @@ test('every alarm links to a runbook entry: add the missing ones to docs/runbook
   expect(lost.map(({ place }) => place)).toEqual([]);
 });
 
-test('every article has an alarm or a budget that leads to it', () => {
+test('every runbook entry belongs to an alarm or a budget', () => {
   const budgets = resourcesOf(sharedStacks(), 'AWS::Budgets::Budget').map(({ resource }) =>
     String(Object(resource.Properties?.['Budget']).BudgetName),
   );
@@ -43,25 +43,25 @@ test('every article has an alarm or a budget that leads to it', () => {
   expect(articles.map(({ heading }) => heading).filter((heading) => !led.has(anchorOf(heading)))).toEqual([]);
 });
 
-test('no two articles have one anchor', () => {
+test('runbook entries have unique anchors', () => {
   const anchors = articles.map(({ heading }) => anchorOf(heading));
   expect(new Set(anchors).size).toBe(anchors.length);
 });
 
-test.each(articles)('$heading: has its five parts in their order, each with something in it', ({ body }) => {
+test.each(articles)('$heading: has five non-empty parts in the standard order', ({ body }) => {
   const parts = [...body.matchAll(/^\*\*(.+?)\*\* (\S)/gm)].map(([, part]) => part);
   expect(parts).toEqual(PARTS);
 });
 
-describe('who is told', () => {
-  test('every alarm tells its topic when it rings and when it is over', () => {
+describe('notifications', () => {
+  test('every alarm notifies its topic when it fires and when it clears', () => {
     const silent = allAlarms.filter(
       ({ properties }) => items(properties['AlarmActions']).length === 0 || items(properties['OKActions']).length === 0,
     );
     expect(silent.map(({ place }) => place)).toEqual([]);
   });
 
-  test('every name is a literal that begins with the environment and the region, and is there once', () => {
+  test('alarm names are unique literals that start with the environment and the region', () => {
     const names = alarms.map(({ stack, properties }) => [properties['AlarmName'], stack] as const);
     const strange = names.filter(
       ([name, { environment, region }]) =>
@@ -71,7 +71,7 @@ describe('who is told', () => {
     expect(new Set(names.map(([name]) => name)).size).toBe(names.length);
   });
 
-  test('every region of two has alarms, and a mailbox that hears them', () => {
+  test('every region of a clustered environment has alarms and an email subscription', () => {
     const regions = new Set(
       sharedStacks()
         .filter(({ layer }) => layer === 'network')
@@ -85,10 +85,10 @@ describe('who is told', () => {
   });
 });
 
-test('the anchor of a heading is as readers of Markdown make it', () =>
+test("anchorOf follows GitHub's rules for heading anchors", () =>
   expect(anchorOf("AWS's budget: 4/5 is spent")).toBe('awss-budget-45-is-spent'));
 
 function anchorIn(description: TemplateValue | undefined): string {
-  const [, anchor = 'none'] = / What to do: docs\/runbook\.md#([a-z0-9-]+)$/.exec(String(description)) ?? [];
+  const [, anchor = 'none'] = / Runbook: docs\/runbook\.md#([a-z0-9-]+)$/.exec(String(description)) ?? [];
   return anchor;
 }

@@ -1,4 +1,4 @@
-/** The network of a region: addresses that never move, and ways out for those alone who need one. */
+/** Tests a region's subnets, internet routes and private hosted zone. */
 
 import { describe, expect, test } from '@jest/globals';
 import type { Stack } from 'aws-cdk-lib';
@@ -25,7 +25,7 @@ function networkOf(
   return { stack, network: new RegionNetwork(stack, 'Network', { environment, region, natGateways }) };
 }
 
-/** Where each subnet's default route leads, by the subnet's name: `internet`, `nat` with its zone slot, or nowhere. */
+/** Maps each subnet's name to its default route: `internet`, `nat` with a zone slot, or `nowhere`. */
 function waysOut(stack: Stack): Readonly<Record<string, string>> {
   const subnets = resourcesIn(stack, 'AWS::EC2::Subnet');
   const routes = resourcesIn(stack, 'AWS::EC2::Route').filter(
@@ -63,7 +63,7 @@ describe('subnets', () => {
     resourcesIn(stack, 'AWS::EC2::Subnet').map((subnet) => [nameOf(subnet), subnet.Properties.CidrBlock]),
   );
 
-  test('stand at the addresses of the plan, one for each kind and zone', () =>
+  test('use the planned CIDR range for each kind and zone', () =>
     expect(cidrs).toMatchObject({
       'public use1-az1': '10.20.0.0/24',
       'webhead use1-az2': '10.20.9.0/24',
@@ -75,7 +75,7 @@ describe('subnets', () => {
       'endpoint use1-az2': '10.20.65.0/24',
     }));
 
-  test('do not move when a zone is taken away: the others keep theirs', () => {
+  test('keep their ranges when another zone is removed', () => {
     const region = regionOf(PROD, 0);
     const fewer = { ...region, zones: region.zones.slice(1), ringNodes: region.ringNodes.slice(1) };
     const smaller = stackIn(PROD, fewer);
@@ -88,7 +88,7 @@ describe('subnets', () => {
     expect(left.filter(([name, cidr]) => cidrs[name as string] !== cidr)).toEqual([]);
   });
 
-  test('each follow one route table, which subnets of another kind do not follow', () => {
+  test('each have one route table, which is not shared with other kinds', () => {
     const pairs = resourcesIn(stack, 'AWS::EC2::SubnetRouteTableAssociation').map(({ Properties }) => ({
       kind: kindOf(idOf(Properties.SubnetId)),
       table: idOf(Properties.RouteTableId),
@@ -99,7 +99,7 @@ describe('subnets', () => {
     }
   });
 
-  test('give no machine a public address by themselves, but where images are baked', () => {
+  test('assign public addresses automatically only for Image Builder', () => {
     const { stack: built } = networkOf(LOADTEST, 0);
     const open = [stack, built].map((one) =>
       resourcesIn(one, 'AWS::EC2::Subnet')
@@ -110,8 +110,8 @@ describe('subnets', () => {
   });
 });
 
-describe('ways out', () => {
-  test('with a gateway in each zone every zone has its own, and what keeps keys or data has none', () => {
+describe('default routes', () => {
+  test('each zone uses its own NAT gateway, and subnets with keys or data are isolated', () => {
     const ways = waysOut(networkOf(PROD, 1, 'one-a-zone').stack);
     expect(ways).toEqual({
       ...forZones('public', ['internet', 'internet', 'internet']),
@@ -125,21 +125,21 @@ describe('ways out', () => {
     });
   });
 
-  test('with one gateway every zone goes through the first zone', () => {
+  test('with a single NAT gateway, all zones route through the first zone', () => {
     const { stack, network } = networkOf(PROD, 1, 'one');
     expect(waysOut(stack)).toMatchObject(forZones('webhead', ['nat 0', 'nat 0', 'nat 0']));
     expect(network.natGateways.map(({ zoneId }) => zoneId)).toEqual(['usw2-az1']);
     expect(resourcesIn(stack, 'AWS::EC2::EIP')).toHaveLength(1);
   });
 
-  test('a witness has no way to the internet, and so no gateway', () => {
+  test('the witness region has no internet or NAT gateway', () => {
     const { stack, network } = networkOf(PROD, 2);
     expect(waysOut(stack)).toEqual({ 'ring use2-az1': 'nowhere', 'endpoint use2-az1': 'nowhere' });
     expect(resourcesIn(stack, 'AWS::EC2::InternetGateway')).toEqual([]);
     expect(network.natGateways).toEqual([]);
   });
 
-  test('a route to the internet waits until the gateway is attached', () => {
+  test('internet routes depend on the gateway attachment', () => {
     const { stack } = networkOf(DEV, 0);
     const attachment = onlyIn(stack, 'AWS::EC2::VPCGatewayAttachment');
     const routes = resourcesIn(stack, 'AWS::EC2::Route');
@@ -148,20 +148,20 @@ describe('ways out', () => {
   });
 });
 
-describe('names inside', () => {
-  test("stand in a private zone of the region, below the operator's own zone", () =>
+describe('the private hosted zone', () => {
+  test("is a subdomain of the public zone, attached to the region's VPC", () =>
     expect(onlyIn(networkOf(PROD, 1).stack, 'AWS::Route53::HostedZone').Properties).toMatchObject({
       Name: 'internal.idp.example.org',
       VPCs: [{ VPCRegion: 'us-west-2' }],
     }));
 
-  test('are none on one machine: who asks for the zone is told', () =>
+  test('does not exist in a single-instance environment', () =>
     expect(() => networkOf(DEV, 0).network.privateZoneId).toThrow(
       new RangeError('the network of us-east-1 has no private zone'),
     ));
 });
 
-test('a kind that the region does not have is refused by name', () => {
+test('requesting a missing subnet kind throws an error that names it', () => {
   const { network } = networkOf(PROD, 1);
   expect(network.hasSubnets('search')).toBe(false);
   expect(() => network.subnetIds('search')).toThrow(new RangeError('us-west-2 has no search subnet in us-west-2a'));

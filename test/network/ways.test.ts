@@ -1,4 +1,4 @@
-/** Ways that are made on purpose: endpoints of AWS, routes between regions, flows between groups, addresses that nobody else is given. */
+/** Tests VPC endpoints, cross-region routes, security group flows and address reservations. */
 
 import { describe, expect, test } from '@jest/globals';
 import { Stack } from 'aws-cdk-lib';
@@ -31,7 +31,7 @@ describe('endpoints', () => {
 
   const serviceOf = ({ ServiceName: name }: { ServiceName: string }) => name.replace('com.amazonaws.', '');
 
-  test('of a serving region are those that its roles call, under the names that AWS gives them', () =>
+  test('in a serving region cover the AWS services that its roles call', () =>
     expect(endpointsOf(PROD, 1, 'all').map(serviceOf).sort()).toEqual([
       'us-west-2.ec2',
       'us-west-2.monitoring',
@@ -41,7 +41,7 @@ describe('endpoints', () => {
       'us-west-2.ssmmessages',
     ]));
 
-  test('of a witness are those of its ring node', () =>
+  test('in the witness region cover only what its Cassandra node needs', () =>
     expect(endpointsOf(PROD, 2, 'all').map(serviceOf).sort()).toEqual([
       'us-east-2.ec2',
       'us-east-2.secretsmanager',
@@ -52,7 +52,7 @@ describe('endpoints', () => {
   test.each([
     ['all', 3],
     ['one', 1],
-  ] as const)('in %s zones have %i addresses each, and answer under the public names of AWS', (zones, count) => {
+  ] as const)('with zones set to %s use %i subnets each and enable private DNS', (zones, count) => {
     const ofInterfaces = endpointsOf(PROD, 0, zones).filter(({ VpcEndpointType: type }) => type === 'Interface');
     expect(ofInterfaces).toHaveLength(5);
     for (const { SubnetIds, PrivateDnsEnabled } of ofInterfaces) {
@@ -61,7 +61,7 @@ describe('endpoints', () => {
     }
   });
 
-  test('the one of S3 serves log routers only, by their route tables', () => {
+  test("include an S3 gateway only in the log routers' route tables", () => {
     const [gateway] = endpointsOf(PROD, 0, 'all').filter(({ VpcEndpointType: type }) => type === 'Gateway');
     const tables = gateway.RouteTableIds.map(({ 'Fn::GetAtt': [id] }: { 'Fn::GetAtt': [string] }) => id);
     expect(tables.length).toBeGreaterThan(0);
@@ -87,7 +87,7 @@ describe('routes between regions', () => {
       .sort();
   }
 
-  test('lead from the second region to the ring and to the search domain of the first', () =>
+  test("connect the secondary region to the primary's Cassandra and OpenSearch subnets", () =>
     expect(routesOf(PROD, [1, 0])).toEqual([
       'logRouter 0 to 10.20.56.0/21',
       'logRouter 1 to 10.20.56.0/21',
@@ -97,7 +97,7 @@ describe('routes between regions', () => {
       'ring 2 to 10.20.40.0/21',
     ]));
 
-  test('lead back from the first region, whose search domain answers', () =>
+  test('include return routes from the primary region', () =>
     expect(routesOf(PROD, [0, 1])).toEqual([
       'ring 0 to 10.21.40.0/21',
       'ring 1 to 10.21.40.0/21',
@@ -107,17 +107,17 @@ describe('routes between regions', () => {
       'search 2 to 10.21.48.0/21',
     ]));
 
-  test('lead from a witness to the rings, and to the log routers of the first region that has them', () =>
+  test("connect the witness to the primary's Cassandra and log router subnets", () =>
     expect(routesOf(PROD, [2, 0])).toEqual(['ring 0 to 10.20.40.0/21', 'ring 0 to 10.20.48.0/21']));
 
-  test('lead from a witness to the log routers of the primary region alone, and back from there alone', () => {
+  test('connect the witness to log routers only in the primary region, in both directions', () => {
     expect(routesOf(PROD, [2, 1])).toEqual(['ring 0 to 10.21.40.0/21']);
     expect(routesOf(PROD, [1, 2])).toHaveLength(3);
     expect(routesOf(PROD, [1, 2]).filter((route) => !route.startsWith('ring'))).toEqual([]);
     expect(routesOf(PROD, [0, 2]).filter((route) => route.startsWith('logRouter'))).toHaveLength(3);
   });
 
-  test('lead mails of a load test to the sink, and nothing of it in prod', () => {
+  test('connect dbwriters to the mail sink in loadtest, but not in prod', () => {
     expect(routesOf(LOADTEST, [1, 0]).filter((route) => route.startsWith('dbwriter'))).toEqual([
       'dbwriter 0 to 10.40.80.0/21',
       'dbwriter 1 to 10.40.80.0/21',
@@ -127,13 +127,13 @@ describe('routes between regions', () => {
     expect(routesOf(PROD, [1, 0]).filter((route) => route.startsWith('dbwriter'))).toEqual([]);
   });
 
-  test('never lead from or to where the key is', () => {
+  test('never include keysigner subnets', () => {
     const all = [...routesOf(PROD, [0, 1]), ...routesOf(PROD, [1, 0]), ...routesOf(LOADTEST, [0, 1])];
     expect(all.length).toBeGreaterThan(0);
     expect(all.filter((route) => /keysigner|10\.\d+\.16\.0/.test(route))).toEqual([]);
   });
 
-  test('go over a connection that reads the other network once, without an export or a custom resource', () => {
+  test('use a peering connection that reads the peer VPC id without an export or a custom resource', () => {
     const scope = emptyApp();
     const [here, there] = [regionIn(PROD, 0, scope), regionIn(PROD, 1, scope)];
     connectRegions(here.stack, 'ToWest', { here, there });
@@ -154,7 +154,7 @@ describe('flows', () => {
     return stack;
   }
 
-  test('are let through at both ends, for one port, with their reason', () => {
+  test('create an egress and an ingress rule for one port, with a description', () => {
     const stack = withFlow((scope, { webheads, ring }) =>
       allow(scope, 'Read', { from: webheads, to: ring, port: 9042, why: 'webheads read' }),
     );
@@ -163,7 +163,7 @@ describe('flows', () => {
     expect(onlyIn(stack, 'AWS::EC2::SecurityGroupIngress').Properties).toMatchObject(rule);
   });
 
-  test('to the internet have one end', () => {
+  test('to the internet create only an egress rule', () => {
     const stack = withFlow((scope, { webheads }) =>
       allow(scope, 'Push', { from: webheads, to: INTERNET, port: 443, why: 'pushes' }),
     );
@@ -171,7 +171,7 @@ describe('flows', () => {
     expect(resourcesIn(stack, 'AWS::EC2::SecurityGroupIngress')).toEqual([]);
   });
 
-  test('that nobody named do not exist: a group alone lets nothing in and nothing out', () => {
+  test('are denied by default in both directions', () => {
     const stack = withFlow(() => undefined);
     const groups = resourcesIn(stack, 'AWS::EC2::SecurityGroup');
     expect(groups).toHaveLength(2);
@@ -183,19 +183,19 @@ describe('flows', () => {
   });
 });
 
-describe('addresses that stand as literals', () => {
+describe('fixed addresses', () => {
   function reservedIn(environment: Environment, index: number): readonly string[] {
     const { stack, region, network } = regionIn(environment, index);
     new PoolReservations(stack, 'Reservations', { network, region });
     return resourcesIn(stack, 'AWS::EC2::SubnetCidrReservation').map(({ Properties }) => Properties.Cidr);
   }
 
-  test('of ring nodes and balancers are kept out of the pool', () => {
+  test('are reserved for Cassandra nodes and load balancers', () => {
     const reserved = reservedIn(PROD, 0);
     expect(reserved).toHaveLength(9);
     expect(reserved).toEqual(expect.arrayContaining(['10.20.40.16/28', '10.20.41.8/29', '10.20.50.8/29']));
   });
 
-  test('are kept in the region of the witness as well, which has ring nodes only', () =>
+  test('are also reserved in the witness region', () =>
     expect(reservedIn(PROD, 2)).toEqual(['10.22.40.8/29', '10.22.40.16/28']));
 });

@@ -1,4 +1,4 @@
-/** What `picl-idp doctor` says of alarms, and of how balancers count the machines of a zone. */
+/** Test cases for the `picl-idp doctor` checks on alarm metrics and per-zone healthy host counts. */
 
 import { CloudWatchClient, PutMetricAlarmCommand, PutMetricDataCommand } from '@aws-sdk/client-cloudwatch';
 import { describe, expect, test } from '@jest/globals';
@@ -7,7 +7,7 @@ import { alarmsCheck } from '../../operator/doctor/alarms.ts';
 import type { Finding } from '../../operator/doctor/finding.ts';
 import { found, REGION, stacksWith } from './support/checks.ts';
 
-/** For a file that has moto, with nothing in it before each test. */
+/** The calling test file must start moto and reset it before each test. */
 export function alarmsCases(): void {
   describe('alarms', () => {
     const stacks = stacksWith({
@@ -22,12 +22,12 @@ export function alarmsCases(): void {
     const Namespace = 'AWS/ApplicationELB';
     const MetricName = 'HealthyHostCount';
 
-    /** Alarms for two zones, and how many machines the balancer tells of in all, and for each zone. */
+    /** Creates alarms for two zones, publishes the total and per-zone host counts, and runs the check. */
     async function watched(told: Readonly<Record<string, number>>): Promise<readonly Finding[]> {
       const client = new CloudWatchClient({ region: REGION });
       const rule = { EvaluationPeriods: 1, Period: 60, Threshold: 1, Statistic: 'Minimum' } as const;
       for (const zone of ['us-east-1a', 'us-east-1b']) {
-        const AlarmName = `prod us-east-1 / Webheads are gone from a zone / ${zone}`;
+        const AlarmName = `prod us-east-1 / No healthy webhead in a zone / ${zone}`;
         const metric = {
           Namespace,
           MetricName,
@@ -47,27 +47,30 @@ export function alarmsCases(): void {
       return found(alarmsCheck, stacks);
     }
 
-    test('that do not stand yet are no fault', async () =>
+    test('pass if none is deployed yet', async () =>
       expect(await found(alarmsCheck, stacks)).toEqual([
-        { subject: 'alarms us-east-1', verdict: 'ok', detail: 'none stands yet' },
+        { subject: 'alarms us-east-1', verdict: 'ok', detail: 'not deployed yet' },
       ]));
 
-    test('whose metrics nobody sends are named, since they would never ring', async () =>
+    test('are reported if their metrics have no data', async () =>
       expect(await watched({})).toMatchObject([
-        { verdict: 'cannot-tell', detail: 'nothing was sent yet of AWS/ApplicationELB HealthyHostCount (2 x)' },
+        { verdict: 'cannot-tell', detail: 'no data yet for AWS/ApplicationELB HealthyHostCount (2 x)' },
         { subject: 'zones of balancers us-east-1', verdict: 'cannot-tell' },
       ]));
 
-    test('on zones are well where each zone has its own machines counted', async () =>
+    test('pass if each zone reports only its own hosts', async () =>
       expect(await watched({ all: 4, 'us-east-1a': 2, 'us-east-1b': 2 })).toMatchObject([
-        { verdict: 'ok', detail: '2 metrics are sent' },
-        { verdict: 'ok', detail: 'each zone has its own machines counted' },
+        { verdict: 'ok', detail: '2 metrics are published' },
+        { verdict: 'ok', detail: 'healthy instances are counted per Availability Zone' },
       ]));
 
-    test('on zones are a fault where each zone has all machines counted', async () =>
+    test('fail if each zone reports the hosts of all zones', async () =>
       expect(await watched({ all: 4, 'us-east-1a': 4, 'us-east-1b': 4 })).toMatchObject([
         { verdict: 'ok' },
-        { verdict: 'fault', detail: 'each zone has all 4 machines counted, so no alarm rings when one has none left' },
+        {
+          verdict: 'fault',
+          detail: 'every Availability Zone reports all 4 instances, so no alarm fires when one zone has none',
+        },
       ]));
   });
 }

@@ -3,7 +3,7 @@
 import { environmentFaults } from '../../regions/environments.ts';
 import { FIXTURES } from '../fixtures/environments.ts';
 
-/** New values by path, for example `{ 'prod.regions[0].cidr': '10.21.0.0/16' }`; undefined takes a value away. */
+/** New values by path, for example `{ 'prod.regions[0].cidr': '10.21.0.0/16' }`. Undefined deletes a value. */
 export type Changes = Readonly<Record<string, unknown>>;
 
 interface Changed {
@@ -12,7 +12,7 @@ interface Changed {
   readonly releases: unknown;
 }
 
-/** A copy of the environments, in their order, and of what is on record. */
+/** Returns a modified copy of the fixture environments, recorded images and releases. */
 export function changedEnvironments(changes: Changes): Changed {
   const copy: Record<string, unknown> = structuredClone(FIXTURES);
   for (const [path, value] of Object.entries(changes)) change(copy, path, value);
@@ -20,7 +20,7 @@ export function changedEnvironments(changes: Changes): Changed {
   return { environments: Object.values(environments), recorded, releases };
 }
 
-/** The faults that changes make. */
+/** Returns the validation errors that the changes cause. */
 export function faultsAfter(changes: Changes): readonly string[] {
   const { environments, recorded, releases } = changedEnvironments(changes);
   return environmentFaults(environments, recorded, releases);
@@ -43,7 +43,7 @@ function change(root: object, path: string, value: unknown): void {
   const last = keys.pop() ?? '';
   const parent = keys.reduce<object>((inner, key) => {
     const next: unknown = Reflect.get(inner, key);
-    // A misspelt path would change nothing, and the test would prove nothing.
+    // A misspelled path would change nothing and make the test meaningless.
     if (typeof next !== 'object' || next === null) throw new Error(`no ${key} in ${path}`);
     return next;
   }, root);

@@ -1,4 +1,4 @@
-/** The environments of this project are right, and candidates that are wrong are told all their faults at once. */
+/** Tests that the project's environments are valid, and how validation errors are reported. */
 
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -20,7 +20,7 @@ test('loadBakeLocations covers the environments in regions/', () =>
 describe('the fixture environments', () => {
   test('satisfy every rule', () => expect(faultsAfter({})).toEqual([]));
 
-  test('say where releases bake, and what: the witness runs no service', () => {
+  test('bake both images in serving regions, and only the Cassandra image for the witness', () => {
     expect(bakeLocations(fixtureEnvironments().environments)).toEqual([
       { account: '333333333333', region: 'us-east-1', kinds: ['service', 'ring'] },
       { account: '333333333333', region: 'us-west-2', kinds: ['service', 'ring'] },
@@ -40,15 +40,15 @@ describe('the fixture environments', () => {
     });
   });
 
-  test('can be baked for before any image is recorded', () => {
+  test('are valid before any image is recorded', () => {
     const { environments } = changedEnvironments({});
     expect(environmentFaults(environments)).toEqual([]);
     expect(environmentFaults(environments, { service: [], ring: [] })).toEqual([]);
   });
 });
 
-describe('faults', () => {
-  test('of all environments, of the record of images, of schema and of rules come at once', () => {
+describe('validation errors', () => {
+  test('schema and rule errors from all environments and recorded images are reported together', () => {
     const faults = faultsAfter({
       'dev.account': '12',
       'loadtest.lifetime': undefined,
@@ -60,12 +60,12 @@ describe('faults', () => {
     });
     expect(faults).toEqual([
       'dev.account: got "12", must be twelve digits',
-      'loadtest.shape.twoRegions.ring.volumeGiB: got 5, must be a whole number from 10 to 4000',
-      'prod.regions[1].zones[0].slot: got 9, must be a whole number from 0 to 7',
+      'loadtest.shape.twoRegions.ring.volumeGiB: got 5, must be an integer from 10 to 4000',
+      'prod.regions[1].zones[0].slot: got 9, must be an integer from 0 to 7',
       'recorded-images.ring[0].owner: got "us", must be twelve digits',
-      'loadtest.lifetime: is missing, an environment of two regions that keeps no data says when it is deleted, or why it is kept',
-      'prod.regions[0].ringNodes[0].address: got "10.20.40.3", the address of a ring node is none of the five that AWS keeps in each subnet',
-      'recorded-images.service[0].release: got "0123456789ab", what the release of an image reads is recorded in a file of its name in regions/releases',
+      'loadtest.lifetime: is missing, a twoRegions environment without keepsData must set deletedAtHour or kept',
+      'prod.regions[0].ringNodes[0].address: got "10.20.40.3", the address must not be one of the five that AWS reserves in each subnet',
+      'recorded-images.service[0].release: got "0123456789ab", the release of a recorded image must have a file in regions/releases',
     ]);
   });
 
@@ -106,19 +106,22 @@ describe('faults', () => {
     { changes: { 'dev.keepsData': 'no' }, fault: 'dev.keepsData: got "no", must be true or false' },
     {
       changes: { 'dev.account': 123456789012 },
-      fault: 'dev.account: got 123456789012, must be text in quotes: twelve digits',
+      fault: 'dev.account: got 123456789012, must be a quoted string: twelve digits',
     },
-    { changes: { 'dev.keepsData': 'true' }, fault: 'dev.keepsData: got "true", must be without quotes: true or false' },
+    {
+      changes: { 'dev.keepsData': 'true' },
+      fault: 'dev.keepsData: got "true", must be an unquoted value: true or false',
+    },
     {
       changes: { 'dev.regions[0].zones[0].slot': '0' },
-      fault: 'dev.regions[0].zones[0].slot: got "0", must be without quotes: a whole number from 0 to 7',
+      fault: 'dev.regions[0].zones[0].slot: got "0", must be an unquoted value: an integer from 0 to 7',
     },
     { changes: { 'dev.images': 'latest' }, fault: 'dev.images: got "latest", must be built or recorded' },
     {
       changes: { 'dev.mail.via': 'smtp' },
       fault: 'dev.mail.via: got "smtp", must be ses with its sender, or sink',
     },
-    { changes: { 'dev.mail.sender': undefined }, fault: 'dev.mail.sender: is missing, must be an e-mail address' },
+    { changes: { 'dev.mail.sender': undefined }, fault: 'dev.mail.sender: is missing, must be an email address' },
     { changes: { 'dev.shape': {} }, fault: 'dev.shape: got {}, must be oneMachine or twoRegions' },
     {
       changes: { 'prod.shape.twoRegions.witness': undefined },
@@ -131,12 +134,11 @@ describe('faults', () => {
     },
     {
       changes: { 'prod.shape.twoRegions.witness.volumeGiB': '50' },
-      fault:
-        'prod.shape.twoRegions.witness.volumeGiB: got "50", must be without quotes: a whole number from 10 to 4000',
+      fault: 'prod.shape.twoRegions.witness.volumeGiB: got "50", must be an unquoted value: an integer from 10 to 4000',
     },
     {
       changes: { 'loadtest.lifetime': { deletedAtHour: 24 } },
-      fault: 'loadtest.lifetime.deletedAtHour: got 24, must be a whole number from 0 to 23',
+      fault: 'loadtest.lifetime.deletedAtHour: got 24, must be an integer from 0 to 23',
     },
     {
       changes: { 'loadtest.lifetime': { kept: 'yes' } },
@@ -157,51 +159,51 @@ describe('faults', () => {
       fault:
         'recorded-images.ring[0].amis.us-east-1: got "ami-latest", must be an image id, for example ami-0123456789abcdef0',
     },
-  ])('the schema refuses it: $fault', ({ changes, fault }) => {
+  ])('the schema reports: $fault', ({ changes, fault }) => {
     expect(faultsAfter(changes)[0]).toBe(fault);
   });
 
-  test('stop whoever reads environments, in one error that names them all', () => {
+  test('readEnvironments throws one error that lists them all', () => {
     const { environments, recorded, releases } = changedEnvironments({
       'dev.account': '12',
       'prod.shape.twoRegions.natGateways': 'one',
     });
     expect(() => readEnvironments(environments, recorded, releases)).toThrow(
       new Error(
-        'environments are wrong:\n' +
+        'invalid environment configuration:\n' +
           '  dev.account: got "12", must be twelve digits\n' +
-          '  prod.shape.twoRegions.natGateways: got "one", where data is kept, losing a zone takes the way out from no other zone (one-a-zone)',
+          '  prod.shape.twoRegions.natGateways: got "one", keepsData requires a NAT gateway in every zone, to survive a zone outage (one-a-zone)',
       ),
     );
   });
 
-  test('a seed can only be a node: a list of seeds beside the nodes is no setting', () => {
+  test('a separate list of seeds is rejected as an unknown field', () => {
     expect(faultsAfter({ 'prod.regions[0].seeds': ['ring-9'] })).toEqual([
-      'prod.regions[0].seeds: got ["ring-9"], is no setting',
+      'prod.regions[0].seeds: got ["ring-9"], is not a known field',
     ]);
   });
 
-  test('a misspelt setting hides no fault of the others', () => {
+  test('an unknown field does not hide other errors', () => {
     expect(faultsAfter({ 'dev.budget': 30, 'dev.accountsName': 'accounts.example.org' })).toEqual([
-      'dev.budget: got 30, is no setting',
-      'dev.accountsName: got "accounts.example.org", the name of a public service lies in the public zone (dev.idp.example.org)',
+      'dev.budget: got 30, is not a known field',
+      'dev.accountsName: got "accounts.example.org", public service names must be in the public hosted zone (dev.idp.example.org)',
     ]);
   });
 
-  test('a long value is told in its first 120 characters', () => {
+  test('a long value is truncated to 120 characters', () => {
     const value = 'x'.repeat(1000);
     expect(faultsAfter({ 'dev.account': value })).toEqual([
       `dev.account: got "${'x'.repeat(119)}..., must be twelve digits`,
     ]);
   });
 
-  test.each([[undefined], [null], [7], ['prod'], [[]], [{}]])('%j is no environment, and is told so', (candidate) => {
+  test.each([[undefined], [null], [7], ['prod'], [[]], [{}]])('%j is rejected as an environment', (candidate) => {
     const faults = environmentFaults([candidate]);
     expect(faults.length).toBeGreaterThan(0);
     expect(faults.every((fault) => fault.startsWith('environments[0]'))).toBe(true);
   });
 
-  test('whatever becomes of one value, the answer is lines and never a crash', () => {
+  test('an arbitrary value in any field produces well-formed errors and never a crash', () => {
     const odd = fc.oneof(
       fc.constantFrom(undefined, null, '', 'constructor', '__proto__', '10.20.40.20', 'us-east-1', -1, 0.5, 1e9),
       fc.jsonValue({ maxDepth: 2 }),

@@ -1,4 +1,4 @@
-/** The network plan: nothing overlaps, and nothing ever moves. */
+/** Tests that planned subnets never overlap or move. */
 
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -13,7 +13,7 @@ import {
   subnetCidr,
 } from '../../regions/network-plan.ts';
 
-/** Written out, for the addresses of machines that run depend on it: a line that changes here moves a subnet there. */
+/** Deployed instances depend on these ranges. Changing one would replace a live subnet. */
 const FIRST_SUBNETS: Readonly<Record<SubnetKind, string>> = {
   public: '10.20.0.0/24',
   webhead: '10.20.8.0/24',
@@ -35,7 +35,7 @@ const SLOT = fc.constantFrom(...SLOTS);
 const REGION = fc.nat(255).map((second) => `10.${second}.0.0/16`);
 
 describe('subnets', () => {
-  test.each(KINDS)('the first subnet for %s stands where it always stood', (kind) => {
+  test.each(KINDS)('the first %s subnet keeps its released range', (kind) => {
     expect(subnetCidr('10.20.0.0/16', { kind, slot: 0 })).toBe(FIRST_SUBNETS[kind]);
   });
 
@@ -44,7 +44,7 @@ describe('subnets', () => {
     expect(subnetCidr('10.21.0.0/16', { kind: 'logRouter', slot: 0 })).toBe('10.21.48.0/24');
   });
 
-  test('of all kinds and zones never overlap, and all lie in their region', () =>
+  test("never overlap, and stay within the region's range", () =>
     fc.assert(
       fc.property(REGION, (cidr) => {
         const subnets = KINDS.flatMap((kind) => SLOTS.map((slot) => subnetCidr(cidr, { kind, slot })));
@@ -55,7 +55,7 @@ describe('subnets', () => {
       }),
     ));
 
-  test('stay where they are when kinds or zones are added', () =>
+  test('keep their ranges when kinds or zones are added', () =>
     fc.assert(
       fc.property(
         REGION,
@@ -71,17 +71,17 @@ describe('subnets', () => {
       ),
     ));
 
-  test.each([-1, 8, 1.5, Number.NaN])('slot %p is refused', (slot) => {
+  test.each([-1, 8, 1.5, Number.NaN])('slot %p is rejected', (slot) => {
     expect(() => subnetCidr('10.20.0.0/16', { kind: 'ring', slot })).toThrow(
       new RangeError(`zone slot must be from 0 to 7, got ${slot}`),
     );
   });
 });
 
-describe('addresses of a ring subnet', () => {
+describe('addresses in a Cassandra subnet', () => {
   const subnet = '10.20.41.0/24';
 
-  test('the sixteen for ring nodes are one /28, without those of AWS and without that of the balancer', () => {
+  test("nodes get a /28 that excludes AWS's reserved addresses and the load balancer", () => {
     const hosts = Array.from({ length: 256 }, (_, host) => `10.20.41.${host}`);
     const forNodes = hosts.filter(isRingNodeAddress);
     expect(ringNodesCidr(subnet)).toBe('10.20.41.16/28');
@@ -93,7 +93,7 @@ describe('addresses of a ring subnet', () => {
     expect(forNodes).not.toContain(balancerAddress(subnet));
   });
 
-  test('an address of the next subnet is outside', () => {
+  test('isInSubnet rejects addresses in other subnets', () => {
     expect(isInSubnet('10.20.41.255', subnet)).toBe(true);
     expect(isInSubnet('10.20.42.0', subnet)).toBe(false);
     expect(isInSubnet('10.21.41.20', subnet)).toBe(false);

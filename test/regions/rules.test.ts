@@ -1,4 +1,4 @@
-/** Each rule on the environments has an example that breaks it; the faults are held in whole lines, and no others come with them. */
+/** Violates each environment rule with an example, and checks the exact list of errors. */
 
 import { expect, test } from '@jest/globals';
 import { REGIONS } from '../../regions/aws-facts.ts';
@@ -19,61 +19,59 @@ const EXAMPLES: readonly Example[] = [
   {
     broken: 'environment-name-once',
     changes: { 'prod.name': 'loadtest' },
-    faults: ['environments[2].name: got "loadtest", each environment has a name of its own'],
+    faults: ['environments[2].name: got "loadtest", environment names must be unique'],
   },
   {
     broken: 'environment-name-reserved',
     changes: { 'dev.name': 'release' },
-    faults: ['release.name: got "release", the stacks that bake recorded images have this name: choose another one'],
+    faults: ['release.name: got "release", this name is reserved for the stacks that bake recorded images'],
   },
   {
     broken: 'account-apart',
     changes: { 'loadtest.account': '333333333333' },
-    faults: [
-      'loadtest.account: got "333333333333", an environment that keeps data shares its account with none that does not',
-    ],
+    faults: ['loadtest.account: got "333333333333", environments with and without keepsData must not share an account'],
   },
   {
     broken: 'public-zone-once',
     changes: { 'loadtest.publicZone.id': 'Z0DEV6789ABCDEFGHIJK' },
-    faults: ['loadtest.publicZone.id: got "Z0DEV6789ABCDEFGHIJK", each environment has a hosted zone of its own'],
+    faults: ['loadtest.publicZone.id: got "Z0DEV6789ABCDEFGHIJK", environments must not share a hosted zone'],
   },
   {
     broken: 'public-zone-once',
     changes: { 'loadtest.publicZone.name': 'idp.example.org' },
-    faults: ['prod.publicZone.name: got "idp.example.org", each environment has a hosted zone of its own'],
+    faults: ['prod.publicZone.name: got "idp.example.org", environments must not share a hosted zone'],
   },
   {
     broken: 'public-names-in-zone',
     changes: { 'prod.accountsName': 'accounts.example.org' },
     faults: [
-      'prod.accountsName: got "accounts.example.org", the name of a public service lies in the public zone (idp.example.org)',
+      'prod.accountsName: got "accounts.example.org", public service names must be in the public hosted zone (idp.example.org)',
     ],
   },
   {
     broken: 'public-names-in-zone',
     changes: { 'prod.accountsName': 'accountsidp.example.org' },
     faults: [
-      'prod.accountsName: got "accountsidp.example.org", the name of a public service lies in the public zone (idp.example.org)',
+      'prod.accountsName: got "accountsidp.example.org", public service names must be in the public hosted zone (idp.example.org)',
     ],
   },
   {
     broken: 'public-names-public',
     changes: { 'prod.accountsName': 'accounts.internal.idp.example.org' },
     faults: [
-      'prod.accountsName: got "accounts.internal.idp.example.org", the name of a public service lies outside of the zone that only machines see (not internal.idp.example.org)',
+      'prod.accountsName: got "accounts.internal.idp.example.org", public service names must be outside the private hosted zone (not internal.idp.example.org)',
     ],
   },
   {
     broken: 'public-names-apart',
     changes: { 'prod.tokensName': 'accounts.idp.example.org' },
-    faults: ['prod.tokensName: got "accounts.idp.example.org", each public service has a name of its own'],
+    faults: ['prod.tokensName: got "accounts.idp.example.org", accountsName and tokensName must differ'],
   },
   {
     broken: 'certificate-name-length',
     changes: { 'dev.accountsName': 'the-accounts-of-everybody-who-is-here.dev.idp.example.org' },
     faults: [
-      'dev.accountsName: got "us-east-1.the-accounts-of-everybody-who-is-here.dev.idp.example.org", a name that a certificate bears has at most 64 characters',
+      'dev.accountsName: got "us-east-1.the-accounts-of-everybody-who-is-here.dev.idp.example.org", a domain name in a certificate must have at most 64 characters',
     ],
   },
   {
@@ -85,74 +83,72 @@ const EXAMPLES: readonly Example[] = [
       'dev.mail.sender': 'a@development.identity-of-everybody-who.example.org',
     },
     faults: [
-      'dev.publicZone.name: got "keysigner.internal.development.identity-of-everybody-who.example.org", a name that a certificate bears has at most 64 characters',
+      'dev.publicZone.name: got "keysigner.internal.development.identity-of-everybody-who.example.org", a domain name in a certificate must have at most 64 characters',
     ],
   },
   {
     broken: 'sender-in-zone',
     changes: { 'prod.mail.sender': 'accounts@example.org' },
     faults: [
-      'prod.mail.sender: got "accounts@example.org", mail is sent from the public zone, whose records say who may send for it (idp.example.org)',
+      'prod.mail.sender: got "accounts@example.org", the sender domain must be in the public hosted zone, which has the DKIM records (idp.example.org)',
     ],
   },
   {
     broken: 'reused-identity-region',
     changes: { 'prod.mail.reuseIdentityIn': ['us-west-2', 'us-east-2'] },
     faults: [
-      'prod.mail.reuseIdentityIn[1]: got "us-east-2", an SES identity is reused in a region that sends mail (us-east-1, us-west-2)',
+      'prod.mail.reuseIdentityIn[1]: got "us-east-2", an SES identity can be reused only in a serving region (us-east-1, us-west-2)',
     ],
   },
   {
     broken: 'mail-sent',
     changes: { 'prod.mail': { via: 'sink' } },
-    faults: ['prod.mail.via: got "sink", an environment that keeps data sends its mail, and drops none in a sink'],
+    faults: ['prod.mail.via: got "sink", an environment with keepsData must send email through SES'],
   },
   {
     broken: 'sink-beside-generators',
     changes: { 'loadtest.shape.twoRegions.generators': undefined },
-    faults: [
-      'loadtest.mail.via: got "sink", mail of two regions ends in a sink only beside the generators of a load test, where the sink stands',
-    ],
+    faults: ['loadtest.mail.via: got "sink", the mail sink of a twoRegions environment requires generators'],
   },
   {
     broken: 'tag-not-reserved',
     changes: { 'dev.tags': { CreatedBy: 'me', 'AWS:team': 'a', Team: 'aws:a', Names: 'b' } },
     faults: ['{"CreatedBy":"me"}', '{"AWS:team":"a"}', '{"Team":"aws:a"}'].map(
       (tag) =>
-        `dev.tags: got ${tag}, a tag key is not Name, Tags, CreatedBy or Ec2ImageBuilderArn and does not start with aws: or picl-idp:, and no value starts with aws:`,
+        `dev.tags: got ${tag}, tag keys must not be Name, Tags, CreatedBy or Ec2ImageBuilderArn or start with aws: or picl-idp:, and values must not start with aws:`,
     ),
   },
   {
     broken: 'tag-key-once',
     changes: { 'dev.tags': { Team: 'a', team: 'b' } },
-    faults: ['dev.tags: got "team", tag keys differ in more than case, as IAM requires'],
+    faults: ['dev.tags: got "team", tag keys must differ in more than case, as IAM requires'],
   },
   {
     broken: 'lifetime-decided',
     changes: { 'loadtest.lifetime': undefined },
     faults: [
-      'loadtest.lifetime: is missing, an environment of two regions that keeps no data says when it is deleted, or why it is kept',
+      'loadtest.lifetime: is missing, a twoRegions environment without keepsData must set deletedAtHour or kept',
     ],
   },
   {
     broken: 'lifetime-only-there',
     changes: { 'prod.lifetime': { deletedAtHour: 3 } },
     faults: [
-      'prod.lifetime: got {"deletedAtHour":3}, only an environment of two regions that keeps no data has a lifetime',
+      'prod.lifetime: got {"deletedAtHour":3}, only a twoRegions environment without keepsData can have a lifetime',
     ],
   },
   {
     broken: 'lifetime-only-there',
     changes: { 'dev.lifetime': { kept: 'It is wanted every day by those who write it.' } },
     faults: [
-      'dev.lifetime: got {"kept":"It is wanted every day by those who write it."}, only an environment of two regions that keeps no data has a lifetime',
+      'dev.lifetime: got {"kept":"It is wanted every day by those who write it."}, only a twoRegions environment without keepsData can have a lifetime',
     ],
   },
   {
     broken: 'region-known',
     changes: { 'dev.regions[0].name': 'us-west-9', 'dev.regions[0].zones[0].name': 'us-west-9a' },
     faults: [
-      `dev.regions[0].name: got "us-west-9", a region is one of those in aws-facts.ts (${Object.keys(REGIONS).join(', ')})`,
+      `dev.regions[0].name: got "us-west-9", the region must be listed in aws-facts.ts (${Object.keys(REGIONS).join(', ')})`,
     ],
   },
   {
@@ -176,95 +172,95 @@ const EXAMPLES: readonly Example[] = [
       },
     },
     faults: [
-      'dev.regions[1].name: got "us-east-1", an environment has each region once',
-      'dev.regions: got ["us-east-1","us-east-1"], one machine stands in one region',
+      'dev.regions[1].name: got "us-east-1", an environment must not list a region twice',
+      'dev.regions: got ["us-east-1","us-east-1"], a oneMachine environment must have exactly one region',
     ],
   },
   {
     broken: 'region-cidr-overlap',
     changes: { 'dev.account': '222222222222', 'dev.regions[0].cidr': '10.41.0.0/16' },
     faults: [
-      'loadtest.regions[1].cidr: got "10.41.0.0/16", regions of one account have addresses of their own (dev.regions[0] has these)',
+      'loadtest.regions[1].cidr: got "10.41.0.0/16", CIDR ranges in one account must not overlap (dev.regions[0] uses this range)',
     ],
   },
   {
     broken: 'region-cidr-overlap',
     changes: { 'prod.regions[1].cidr': '10.20.0.0/16' },
     faults: [
-      'prod.regions[1].cidr: got "10.20.0.0/16", regions of one account have addresses of their own (prod.regions[0] has these)',
-      'prod.regions[1].ringNodes[0].address: got "10.21.40.20", the address of a ring node lies in the ring subnet of its zone (10.20.40.0/24)',
-      'prod.regions[1].ringNodes[1].address: got "10.21.41.20", the address of a ring node lies in the ring subnet of its zone (10.20.41.0/24)',
-      'prod.regions[1].ringNodes[2].address: got "10.21.42.20", the address of a ring node lies in the ring subnet of its zone (10.20.42.0/24)',
+      'prod.regions[1].cidr: got "10.20.0.0/16", CIDR ranges in one account must not overlap (prod.regions[0] uses this range)',
+      'prod.regions[1].ringNodes[0].address: got "10.21.40.20", the address must be in the Cassandra subnet of its zone (10.20.40.0/24)',
+      'prod.regions[1].ringNodes[1].address: got "10.21.41.20", the address must be in the Cassandra subnet of its zone (10.20.41.0/24)',
+      'prod.regions[1].ringNodes[2].address: got "10.21.42.20", the address must be in the Cassandra subnet of its zone (10.20.42.0/24)',
     ],
   },
   {
     broken: 'zone-of-region',
     changes: { 'dev.regions[0].zones[0].name': 'us-west-2a' },
-    faults: ['dev.regions[0].zones[0].name: got "us-west-2a", a zone lies in its region (us-east-1)'],
+    faults: ['dev.regions[0].zones[0].name: got "us-west-2a", the zone must belong to its region (us-east-1)'],
   },
   {
     broken: 'zone-id-of-region',
     changes: { 'dev.regions[0].zones[0].id': 'usw2-az1' },
     faults: [
-      'dev.regions[0].zones[0].id: got "usw2-az1", the id of a zone is one that its region has (use1-az1, use1-az2, use1-az4, use1-az5, use1-az6)',
+      'dev.regions[0].zones[0].id: got "usw2-az1", the zone id must belong to its region (use1-az1, use1-az2, use1-az4, use1-az5, use1-az6)',
     ],
   },
   {
     broken: 'zone-id-of-region',
     changes: { 'dev.regions[0].zones[0].id': 'use1-az3' },
     faults: [
-      'dev.regions[0].zones[0].id: got "use1-az3", the id of a zone is one that its region has (use1-az1, use1-az2, use1-az4, use1-az5, use1-az6)',
+      'dev.regions[0].zones[0].id: got "use1-az3", the zone id must belong to its region (use1-az1, use1-az2, use1-az4, use1-az5, use1-az6)',
     ],
   },
   {
     broken: 'zone-name-once',
     changes: { 'loadtest.regions[0].zones[3]': { name: 'us-east-1a', id: 'use1-az5', slot: 3 } },
-    faults: ['loadtest.regions[0].zones[3].name: got "us-east-1a", a region has each zone once'],
+    faults: ['loadtest.regions[0].zones[3].name: got "us-east-1a", zone names must be unique in a region'],
   },
   {
     broken: 'zone-id-once',
     changes: { 'loadtest.regions[0].zones[1].id': 'use1-az1' },
-    faults: ['loadtest.regions[0].zones[1].id: got "use1-az1", each zone of a region has an id of its own'],
+    faults: ['loadtest.regions[0].zones[1].id: got "use1-az1", zone ids must be unique in a region'],
   },
   {
     broken: 'zone-slot-once',
     changes: { 'loadtest.regions[0].zones[3]': { name: 'us-east-1d', id: 'use1-az5', slot: 0 } },
-    faults: ['loadtest.regions[0].zones[3].slot: got 0, each zone of a region has a slot of its own'],
+    faults: ['loadtest.regions[0].zones[3].slot: got 0, zone slots must be unique in a region'],
   },
   {
     broken: 'zones-enough',
     changes: { 'prod.regions[0].zones[2]': undefined },
     faults: [
-      'prod.regions[0].zones: got ["us-east-1a","us-east-1b"], a region that serves has at least 2 zones, and 3 where data is kept',
-      'prod.regions[0].ringNodes[2].zone: got "us-east-1c", a ring node stands in a zone of its region (us-east-1a, us-east-1b)',
+      'prod.regions[0].zones: got ["us-east-1a","us-east-1b"], a serving region needs at least 2 zones, or 3 with keepsData',
+      'prod.regions[0].ringNodes[2].zone: got "us-east-1c", a Cassandra node must be in one of the zones listed for its region (us-east-1a, us-east-1b)',
     ],
   },
   {
     broken: 'nat-each-zone',
     changes: { 'prod.shape.twoRegions.natGateways': 'one' },
     faults: [
-      'prod.shape.twoRegions.natGateways: got "one", where data is kept, losing a zone takes the way out from no other zone (one-a-zone)',
+      'prod.shape.twoRegions.natGateways: got "one", keepsData requires a NAT gateway in every zone, to survive a zone outage (one-a-zone)',
     ],
   },
   {
     broken: 'endpoints-each-zone',
     changes: { 'prod.shape.twoRegions.endpointZones': 'one' },
     faults: [
-      'prod.shape.twoRegions.endpointZones: got "one", where data is kept, losing a zone takes the endpoints from no other zone (all)',
+      'prod.shape.twoRegions.endpointZones: got "one", keepsData requires VPC endpoints in every zone, to survive a zone outage (all)',
     ],
   },
   {
     broken: 'region-count',
     changes: { 'prod.regions[2]': undefined },
     faults: [
-      'prod.regions: got ["us-east-1","us-west-2"], one or two regions serve, and a witness is the third region after two that serve',
+      'prod.regions: got ["us-east-1","us-west-2"], there must be one or two serving regions, or two serving regions followed by the witness region',
     ],
   },
   {
     broken: 'region-count',
     changes: { 'prod.shape.twoRegions.witness': { none: 'Creation may stop while a region is lost.' } },
     faults: [
-      'prod.regions: got ["us-east-1","us-west-2","us-east-2"], one or two regions serve, and a witness is the third region after two that serve',
+      'prod.regions: got ["us-east-1","us-west-2","us-east-2"], there must be one or two serving regions, or two serving regions followed by the witness region',
     ],
   },
   {
@@ -277,97 +273,103 @@ const EXAMPLES: readonly Example[] = [
         ringNodes: [],
       },
     },
-    faults: ['dev.regions: got ["us-east-1","us-west-2"], one machine stands in one region'],
+    faults: ['dev.regions: got ["us-east-1","us-west-2"], a oneMachine environment must have exactly one region'],
   },
   {
     broken: 'one-machine-no-ring',
     changes: {
       'dev.regions[0].ringNodes[0]': { name: 'ring-1', zone: 'us-east-1a', address: '10.30.40.20', seed: true },
     },
-    faults: ['dev.regions[0].ringNodes: got ["ring-1"], one machine has a store of its own and no ring'],
+    faults: [
+      'dev.regions[0].ringNodes: got ["ring-1"], a oneMachine environment uses a local database and must have no Cassandra nodes',
+    ],
   },
   {
     broken: 'machines-bounds',
     changes: { 'prod.shape.twoRegions.clusters.webhead.machinesMin': 10 },
     faults: [
-      'prod.shape.twoRegions.clusters.webhead.machinesMin: got 10, a cluster has no more machines at least than at most (at most 9)',
+      'prod.shape.twoRegions.clusters.webhead.machinesMin: got 10, machinesMin must not exceed machinesMax (at most 9)',
     ],
   },
   {
     broken: 'machines-two',
     changes: { 'loadtest.shape.twoRegions.clusters.keysigner.machinesMin': 1 },
-    faults: ['loadtest.shape.twoRegions.clusters.keysigner.machinesMin: got 1, a cluster has at least 2 machines'],
+    faults: ['loadtest.shape.twoRegions.clusters.keysigner.machinesMin: got 1, a cluster needs at least 2 instances'],
   },
   {
     broken: 'machines-each-zone',
     changes: { 'prod.shape.twoRegions.clusters.dbwriter.machinesMin': 2 },
     faults: [
-      'prod.shape.twoRegions.clusters.dbwriter.machinesMin: got 2, where data is kept, a cluster has a machine in each zone (at least 3)',
+      'prod.shape.twoRegions.clusters.dbwriter.machinesMin: got 2, keepsData requires an instance of each service in every zone (at least 3)',
     ],
   },
   {
     broken: 'log-routers-two',
     changes: { 'prod.shape.twoRegions.logRouters.machines': 1, 'loadtest.shape.twoRegions.logRouters.machines': 1 },
-    faults: ['prod.shape.twoRegions.logRouters.machines: got 1, where data is kept, lines have at least 2 log routers'],
+    faults: ['prod.shape.twoRegions.logRouters.machines: got 1, keepsData requires at least 2 log routers'],
   },
   {
     broken: 'generators-apart',
     changes: { 'prod.shape.twoRegions.generators': { instanceType: 'c7g.large', machinesMax: 5 } },
     faults: [
-      'prod.shape.twoRegions.generators: got {"instanceType":"c7g.large","machinesMax":5}, where data is kept, nothing makes load',
+      'prod.shape.twoRegions.generators: got {"instanceType":"c7g.large","machinesMax":5}, an environment with keepsData must not have load generators',
     ],
   },
   {
     broken: 'instance-type-known',
     changes: { 'prod.shape.twoRegions.clusters.webhead.instanceType': 'c7g.lage' },
     faults: [
-      'prod.shape.twoRegions.clusters.webhead.instanceType: got "c7g.lage", an instance type is one of those in aws-facts.ts',
+      'prod.shape.twoRegions.clusters.webhead.instanceType: got "c7g.lage", the instance type must be listed in aws-facts.ts',
     ],
   },
   {
     broken: 'instance-type-arm64',
     changes: { 'dev.shape.oneMachine.instanceType': 't3.small' },
-    faults: ['dev.shape.oneMachine.instanceType: got "t3.small", machines are arm64, as their images are (not x86_64)'],
+    faults: [
+      'dev.shape.oneMachine.instanceType: got "t3.small", the instance type must be arm64, like the images (not x86_64)',
+    ],
   },
   {
     broken: 'instance-type-memory',
     changes: { 'prod.shape.twoRegions.witness.instanceType': 't4g.medium' },
     faults: [
-      'prod.shape.twoRegions.witness.instanceType: got "t4g.medium", a machine has at least 2 GiB of memory, a ring node 8 (not 4 GiB)',
+      'prod.shape.twoRegions.witness.instanceType: got "t4g.medium", an instance needs at least 2 GiB of memory, and a Cassandra node 8 GiB (not 4 GiB)',
     ],
   },
   {
     broken: 'instance-type-memory',
     changes: { 'dev.shape.oneMachine.instanceType': 't4g.micro' },
     faults: [
-      'dev.shape.oneMachine.instanceType: got "t4g.micro", a machine has at least 2 GiB of memory, a ring node 8 (not 1 GiB)',
+      'dev.shape.oneMachine.instanceType: got "t4g.micro", an instance needs at least 2 GiB of memory, and a Cassandra node 8 GiB (not 1 GiB)',
     ],
   },
   {
     broken: 'search-type-known',
     changes: { 'prod.shape.twoRegions.search.instanceType': 't2.micro.search' },
     faults: [
-      'prod.shape.twoRegions.search.instanceType: got "t2.micro.search", the type of search machines is one of those in aws-facts.ts (t3.small.search, t3.medium.search, m6g.large.search, r6g.large.search)',
+      'prod.shape.twoRegions.search.instanceType: got "t2.micro.search", the OpenSearch instance type must be listed in aws-facts.ts (t3.small.search, t3.medium.search, m6g.large.search, r6g.large.search)',
     ],
   },
   {
     broken: 'search-volume',
     changes: { 'prod.shape.twoRegions.search.volumeGiB': 201 },
     faults: [
-      'prod.shape.twoRegions.search.volumeGiB: got 201, the volume of a search machine is no larger than its type takes (at most 200)',
+      'prod.shape.twoRegions.search.volumeGiB: got 201, the OpenSearch volume must not exceed the limit of its instance type (at most 200)',
     ],
   },
   {
     broken: 'search-machines-even',
     changes: { 'prod.shape.twoRegions.search.machines': 5 },
     faults: [
-      'prod.shape.twoRegions.search.machines: got 5, search has one machine, or as many in each of two or three zones',
+      'prod.shape.twoRegions.search.machines: got 5, OpenSearch must have one instance, or a number that divides evenly over two or three zones',
     ],
   },
   {
     broken: 'search-machines-two',
     changes: { 'prod.shape.twoRegions.search.machines': 1 },
-    faults: ['prod.shape.twoRegions.search.machines: got 1, where data is kept, search has a machine in two zones'],
+    faults: [
+      'prod.shape.twoRegions.search.machines: got 1, keepsData requires OpenSearch instances in at least two zones',
+    ],
   },
   {
     broken: 'ring-connections',
@@ -375,69 +377,67 @@ const EXAMPLES: readonly Example[] = [
       'prod.shape.twoRegions.clusters.webhead': { instanceType: 'c8g.8xlarge', machinesMin: 3, machinesMax: 20 },
     },
     faults: [
-      'prod.shape.twoRegions.clusters.webhead.machinesMax: got 20, services open at most 640 connections to a Cassandra node, and a webhead opens one for each vCPU (at most 19 of c8g.8xlarge)',
+      'prod.shape.twoRegions.clusters.webhead.machinesMax: got 20, services may open at most 640 connections to a Cassandra node, and a webhead opens one for each vCPU (at most 19 of c8g.8xlarge)',
     ],
   },
   {
     broken: 'ring-node-zone',
     changes: { 'prod.regions[0].ringNodes[0].zone': 'us-west-2a' },
     faults: [
-      'prod.regions[0].ringNodes[0].zone: got "us-west-2a", a ring node stands in a zone of its region (us-east-1a, us-east-1b, us-east-1c)',
+      'prod.regions[0].ringNodes[0].zone: got "us-west-2a", a Cassandra node must be in one of the zones listed for its region (us-east-1a, us-east-1b, us-east-1c)',
     ],
   },
   {
     broken: 'ring-node-once',
     changes: { 'prod.regions[1].ringNodes[0].name': 'ring-1' },
-    faults: ['prod.regions[1].ringNodes[0].name: got "ring-1", each ring node of an environment has a name of its own'],
+    faults: ['prod.regions[1].ringNodes[0].name: got "ring-1", Cassandra node names must be unique in an environment'],
   },
   {
     broken: 'ring-node-address-once',
     changes: { 'prod.regions[1].ringNodes[0].address': '10.20.40.20' },
     faults: [
-      'prod.regions[1].ringNodes[0].address: got "10.20.40.20", each ring node of an environment has an address of its own',
-      'prod.regions[1].ringNodes[0].address: got "10.20.40.20", the address of a ring node lies in the ring subnet of its zone (10.21.40.0/24)',
+      'prod.regions[1].ringNodes[0].address: got "10.20.40.20", Cassandra node addresses must be unique in an environment',
+      'prod.regions[1].ringNodes[0].address: got "10.20.40.20", the address must be in the Cassandra subnet of its zone (10.21.40.0/24)',
     ],
   },
   {
     broken: 'ring-node-address-subnet',
     changes: { 'prod.regions[0].ringNodes[0].address': '10.20.41.21' },
     faults: [
-      'prod.regions[0].ringNodes[0].address: got "10.20.41.21", the address of a ring node lies in the ring subnet of its zone (10.20.40.0/24)',
+      'prod.regions[0].ringNodes[0].address: got "10.20.41.21", the address must be in the Cassandra subnet of its zone (10.20.40.0/24)',
     ],
   },
   {
     broken: 'ring-node-address-reserved',
     changes: { 'prod.regions[0].ringNodes[0].address': '10.20.40.3' },
     faults: [
-      'prod.regions[0].ringNodes[0].address: got "10.20.40.3", the address of a ring node is none of the five that AWS keeps in each subnet',
+      'prod.regions[0].ringNodes[0].address: got "10.20.40.3", the address must not be one of the five that AWS reserves in each subnet',
     ],
   },
   {
     broken: 'ring-node-address-reserved',
     changes: { 'prod.regions[0].ringNodes[0].address': '10.20.40.255' },
     faults: [
-      'prod.regions[0].ringNodes[0].address: got "10.20.40.255", the address of a ring node is none of the five that AWS keeps in each subnet',
+      'prod.regions[0].ringNodes[0].address: got "10.20.40.255", the address must not be one of the five that AWS reserves in each subnet',
     ],
   },
   {
     broken: 'ring-node-address-balancer',
     changes: { 'prod.regions[0].ringNodes[0].address': '10.20.40.10' },
-    faults: [
-      'prod.regions[0].ringNodes[0].address: got "10.20.40.10", the address of a ring node is not that of the balancer in its subnet',
-    ],
+    faults: ['prod.regions[0].ringNodes[0].address: got "10.20.40.10", this address is reserved for the load balancer'],
   },
   {
     broken: 'ring-node-address-range',
     changes: { 'prod.regions[0].ringNodes[0].address': '10.20.40.32' },
     faults: [
-      'prod.regions[0].ringNodes[0].address: got "10.20.40.32", the address of a ring node is one that its subnet keeps for ring nodes (10.20.40.16/28)',
+      'prod.regions[0].ringNodes[0].address: got "10.20.40.32", the address must be in the range reserved for Cassandra nodes (10.20.40.16/28)',
     ],
   },
   {
     broken: 'ring-node-address-range',
     changes: { 'prod.regions[0].ringNodes[0].address': '10.20.40.15' },
     faults: [
-      'prod.regions[0].ringNodes[0].address: got "10.20.40.15", the address of a ring node is one that its subnet keeps for ring nodes (10.20.40.16/28)',
+      'prod.regions[0].ringNodes[0].address: got "10.20.40.15", the address must be in the range reserved for Cassandra nodes (10.20.40.16/28)',
     ],
   },
   {
@@ -446,14 +446,14 @@ const EXAMPLES: readonly Example[] = [
       'loadtest.regions[1].ringNodes[3]': { name: 'ring-7', zone: 'us-west-2a', address: '10.41.40.21', seed: false },
     },
     faults: [
-      'loadtest.regions[1].ringNodes: got {"us-west-2a":2,"us-west-2b":1,"us-west-2c":1}, zones with ring nodes have equally many, so that each holds an equal share',
+      'loadtest.regions[1].ringNodes: got {"us-west-2a":2,"us-west-2b":1,"us-west-2c":1}, Cassandra nodes must be spread evenly over their zones, so that each holds an equal share of the data',
     ],
   },
   {
     broken: 'seed-each-zone',
     changes: { 'prod.regions[1].ringNodes[2].seed': false },
     faults: [
-      'prod.regions[1].ringNodes: got ["ring-4","ring-5"], in a region that serves, each zone with ring nodes has a seed (none in us-west-2c)',
+      'prod.regions[1].ringNodes: got ["ring-4","ring-5"], in a serving region, each zone with Cassandra nodes needs a seed (none in us-west-2c)',
     ],
   },
   {
@@ -465,7 +465,7 @@ const EXAMPLES: readonly Example[] = [
       ],
       'loadtest.shape.twoRegions.ring.replicationFactor': 1,
     },
-    faults: ['loadtest.regions[0].ringNodes: got ["ring-1"], a region that serves has at least 2 seeds'],
+    faults: ['loadtest.regions[0].ringNodes: got ["ring-1"], a serving region needs at least 2 seeds'],
   },
   {
     broken: 'seeds-not-all',
@@ -477,47 +477,49 @@ const EXAMPLES: readonly Example[] = [
       'loadtest.shape.twoRegions.ring.replicationFactor': 1,
     },
     faults: [
-      'loadtest.regions[0].ringNodes: got ["ring-1","ring-2"], where a zone has more than one ring node, some node is no seed: a seed does not fetch its rows when it joins',
+      'loadtest.regions[0].ringNodes: got ["ring-1","ring-2"], if a zone has several Cassandra nodes, not all nodes may be seeds, because a seed does not stream data when it joins',
     ],
   },
   {
     broken: 'seed-not-witness',
     changes: { 'prod.regions[2].ringNodes[0].seed': true },
-    faults: ["prod.regions[2].ringNodes[0].seed: got true, the witness's node is no seed: it holds claims only"],
+    faults: [
+      'prod.regions[2].ringNodes[0].seed: got true, the witness must not be a seed, because it holds only claims',
+    ],
   },
   {
     broken: 'replication-racks',
     changes: { 'loadtest.shape.twoRegions.ring.replicationFactor': 5 },
     faults: [
-      'loadtest.shape.twoRegions.ring.replicationFactor: got 5, a row has no more replicas in a region than zones with ring nodes (at most 3 in us-east-1)',
-      'loadtest.shape.twoRegions.ring.replicationFactor: got 5, a row has no more replicas in a region than zones with ring nodes (at most 3 in us-west-2)',
+      'loadtest.shape.twoRegions.ring.replicationFactor: got 5, the replication factor must not exceed the number of zones with Cassandra nodes (at most 3 in us-east-1)',
+      'loadtest.shape.twoRegions.ring.replicationFactor: got 5, the replication factor must not exceed the number of zones with Cassandra nodes (at most 3 in us-west-2)',
     ],
   },
   {
     broken: 'replication-quorum',
     changes: { 'prod.shape.twoRegions.ring.replicationFactor': 2 },
     faults: [
-      'prod.shape.twoRegions.ring.replicationFactor: got 2, where data is kept, losing a zone leaves a quorum of each row (at least 3)',
+      'prod.shape.twoRegions.ring.replicationFactor: got 2, keepsData requires enough replicas for a quorum during a zone outage (at least 3)',
     ],
   },
   {
     broken: 'witness-region',
     changes: { 'prod.shape.twoRegions.witness.region': 'eu-west-1' },
     faults: [
-      'prod.shape.twoRegions.witness.region: got "eu-west-1", the witness stands in the last of the regions, after the two that serve (us-east-2)',
+      'prod.shape.twoRegions.witness.region: got "eu-west-1", the witness must be in the last region, after the two serving regions (us-east-2)',
     ],
   },
   {
     broken: 'witness-region',
     changes: { 'prod.shape.twoRegions.witness.region': 'us-east-1' },
     faults: [
-      'prod.shape.twoRegions.witness.region: got "us-east-1", the witness stands in the last of the regions, after the two that serve (us-east-2)',
+      'prod.shape.twoRegions.witness.region: got "us-east-1", the witness must be in the last region, after the two serving regions (us-east-2)',
     ],
   },
   {
     broken: 'witness-one-node',
     changes: { 'prod.regions[2].ringNodes[0]': undefined },
-    faults: ["prod.regions[2].ringNodes: got [], the witness's region has one ring node"],
+    faults: ['prod.regions[2].ringNodes: got [], the witness region must have exactly one Cassandra node'],
   },
   {
     broken: 'idp-keys-once',
@@ -525,56 +527,54 @@ const EXAMPLES: readonly Example[] = [
       'prod.shape.twoRegions.idpKeysInKms': { keys: ['idp-1', 'idp-2', 'idp-1'], published: ['idp-2', 'idp-2'] },
     },
     faults: [
-      'prod.shape.twoRegions.idpKeysInKms.keys: got "idp-1", a key that signs certificates stands once in a list',
-      'prod.shape.twoRegions.idpKeysInKms.published: got "idp-2", a key that signs certificates stands once in a list',
+      'prod.shape.twoRegions.idpKeysInKms.keys: got "idp-1", a signing key must not be listed twice',
+      'prod.shape.twoRegions.idpKeysInKms.published: got "idp-2", a signing key must not be listed twice',
     ],
   },
   {
     broken: 'idp-keys-published',
     changes: { 'loadtest.shape.twoRegions.idpKeysInKms': { keys: ['idp-1'], published: ['idp-2', 'idp-1'] } },
     faults: [
-      'loadtest.shape.twoRegions.idpKeysInKms.published: got "idp-2", a key that is published is one of those that there are (idp-1)',
+      'loadtest.shape.twoRegions.idpKeysInKms.published: got "idp-2", a published key must also be listed in keys (idp-1)',
     ],
   },
   {
     broken: 'images-recorded',
     changes: { 'prod.images': 'built' },
     faults: [
-      'prod.images: got "built", an environment of two regions that keeps data runs recorded images, so that no machine gets one unseen',
-      'prod.regions[0].ringNodes[0].image: got "ami-0000000000000ae02", where images are built, a ring node names none',
-      'prod.regions[0].ringNodes[1].image: got "ami-0000000000000ae02", where images are built, a ring node names none',
-      'prod.regions[0].ringNodes[2].image: got "ami-0000000000000ae02", where images are built, a ring node names none',
-      'prod.regions[1].ringNodes[0].image: got "ami-0000000000000af02", where images are built, a ring node names none',
-      'prod.regions[1].ringNodes[1].image: got "ami-0000000000000af02", where images are built, a ring node names none',
-      'prod.regions[1].ringNodes[2].image: got "ami-0000000000000af02", where images are built, a ring node names none',
-      'prod.regions[2].ringNodes[0].image: got "ami-0000000000000ad02", where images are built, a ring node names none',
+      'prod.images: got "built", a twoRegions environment with keepsData must use recorded images, so that every image change is reviewed',
+      'prod.regions[0].ringNodes[0].image: got "ami-0000000000000ae02", a Cassandra node cannot pin an image if images are built',
+      'prod.regions[0].ringNodes[1].image: got "ami-0000000000000ae02", a Cassandra node cannot pin an image if images are built',
+      'prod.regions[0].ringNodes[2].image: got "ami-0000000000000ae02", a Cassandra node cannot pin an image if images are built',
+      'prod.regions[1].ringNodes[0].image: got "ami-0000000000000af02", a Cassandra node cannot pin an image if images are built',
+      'prod.regions[1].ringNodes[1].image: got "ami-0000000000000af02", a Cassandra node cannot pin an image if images are built',
+      'prod.regions[1].ringNodes[2].image: got "ami-0000000000000af02", a Cassandra node cannot pin an image if images are built',
+      'prod.regions[2].ringNodes[0].image: got "ami-0000000000000ad02", a Cassandra node cannot pin an image if images are built',
     ],
   },
   {
     broken: 'images-one-account',
     changes: { 'dev.images': 'recorded' },
     faults: [
-      'prod.account: got "333333333333", one account bakes all recorded images, and an environment in another account names it in imagesAccount (dev has 111111111111, prod has 333333333333)',
+      'prod.account: got "333333333333", one account must bake all recorded images: set imagesAccount in the environments of other accounts (dev has 111111111111, prod has 333333333333)',
     ],
   },
   {
     broken: 'images-account-recorded',
     changes: { 'dev.imagesAccount': '333333333333' },
-    faults: [
-      'dev.imagesAccount: got "333333333333", only an environment on recorded images gets them from another account',
-    ],
+    faults: ['dev.imagesAccount: got "333333333333", imagesAccount requires recorded images'],
   },
   {
     broken: 'ring-node-image-unnamed',
     changes: { 'loadtest.regions[0].ringNodes[0].image': 'ami-0000000000000ae02' },
     faults: [
-      'loadtest.regions[0].ringNodes[0].image: got "ami-0000000000000ae02", where images are built, a ring node names none',
+      'loadtest.regions[0].ringNodes[0].image: got "ami-0000000000000ae02", a Cassandra node cannot pin an image if images are built',
     ],
   },
   {
     broken: 'image-id-once',
     changes: { 'recorded-images.service[0].amis.us-east-1': 'ami-0000000000000ae02' },
-    faults: ['recorded-images.ring[0].amis.us-east-1: got "ami-0000000000000ae02", each image id is recorded once'],
+    faults: ['recorded-images.ring[0].amis.us-east-1: got "ami-0000000000000ae02", recorded image ids must be unique'],
   },
   {
     broken: 'image-content-once',
@@ -586,26 +586,26 @@ const EXAMPLES: readonly Example[] = [
       },
     },
     faults: [
-      `recorded-images.service[1].contentHash: got "${NEWEST_SERVICE_HASH}", each content hash of a kind is recorded once`,
+      `recorded-images.service[1].contentHash: got "${NEWEST_SERVICE_HASH}", content hashes must be unique for each kind of image`,
     ],
   },
   {
     broken: 'image-release-recorded',
     changes: { 'recorded-images.service[0].release': '0123456789ab' },
     faults: [
-      'recorded-images.service[0].release: got "0123456789ab", what the release of an image reads is recorded in a file of its name in regions/releases',
+      'recorded-images.service[0].release: got "0123456789ab", the release of a recorded image must have a file in regions/releases',
     ],
   },
   {
     broken: 'ring-node-image-recorded',
     changes: { 'prod.regions[0].ringNodes[0].image': 'ami-0000000000000ae01' },
     faults: [
-      'prod.regions[0].ringNodes[0].image: got "ami-0000000000000ae01", a Cassandra node pins an image that is recorded for its region and account, or has no image field (ami-0000000000000ae02)',
+      'prod.regions[0].ringNodes[0].image: got "ami-0000000000000ae01", a pinned image must be recorded for the region and account of its Cassandra node (ami-0000000000000ae02)',
     ],
   },
 ];
 
-test.each(EXAMPLES)('$broken is broken by $changes', ({ changes, faults }) => {
+test.each(EXAMPLES)('$broken is violated by $changes', ({ changes, faults }) => {
   expect(faultsAfter(changes)).toEqual(faults);
 });
 

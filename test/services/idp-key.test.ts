@@ -1,4 +1,4 @@
-/** The key that signs certificates, in KMS by configuration: prod has it there in these tests, and loadtest, as ever, in memory. */
+/** Tests certificate signing keys in KMS (prod, in these tests) and in memory (loadtest). */
 
 import { describe, expect, test } from '@jest/globals';
 import { endpointsOf } from '../../lib/network/endpoints.ts';
@@ -62,7 +62,7 @@ const endpointsIn = (stacks: readonly AssembledStack[], service: string) =>
 const readsKeySet = (stacks: readonly AssembledStack[]) =>
   stacks.filter(({ template }) => JSON.stringify(template).includes('idp-key-set')).map(({ name }) => name);
 
-/** Roles and their statements that allow an action, also by a pattern. */
+/** Returns the role statements that allow an action, including through wildcards. */
 function allowing(stacks: readonly AssembledStack[], action: string) {
   const isMatch = (pattern: string) =>
     new RegExp(`^${pattern.replaceAll('*', '.*').replaceAll('?', '.')}$`, 'i').test(action);
@@ -85,7 +85,7 @@ const readersOf = (stacks: readonly AssembledStack[], secret: string) =>
     .map(({ role }) => role);
 
 describe('with the key in KMS', () => {
-  test('each region that serves has each key, the primary its origin and the other a copy, that outlives its stack', () => {
+  test('each key is created in the primary region and replicated to the other, and both are retained', () => {
     const kept = { DeletionPolicy: 'Retain', UpdateReplacePolicy: 'Retain' };
     const origin = { KeySpec: 'RSA_2048', KeyUsage: 'SIGN_VERIFY', MultiRegion: true };
     const found = signingKeys(prod).map(({ stack, resource }) => ({ stack: stack.name, ...resource }));
@@ -97,7 +97,7 @@ describe('with the key in KMS', () => {
     ]);
   });
 
-  test('a copy finds its origin by a reference that holds no stack fast', () => {
+  test('a replica refers to its primary key without a stack export', () => {
     const origins = resourcesOf(prod, 'AWS::KMS::ReplicaKey').map((replica) => propertyOf(replica, 'PrimaryKeyArn'));
     const from = { StackName: 'prod-us-east-1-secrets', Region: 'us-east-1' };
     expect(origins).toEqual([
@@ -108,7 +108,7 @@ describe('with the key in KMS', () => {
     expect(west?.dependencies).toContain('prod-us-east-1-secrets');
   });
 
-  test('a key has the same name in both regions, before any keysigner starts', () => {
+  test('each key has the same alias in both regions, created before the keysigners', () => {
     const aliases = resourcesOf(prod, 'AWS::KMS::Alias')
       .filter((alias) => String(propertyOf(alias, 'AliasName')).includes('/idp-'))
       .map((alias) => `${alias.stack.name} ${propertyOf(alias, 'AliasName')}`);
@@ -122,14 +122,14 @@ describe('with the key in KMS', () => {
     expect(services?.dependencies).toEqual(expect.arrayContaining(['prod-us-east-1-secrets', 'prod-us-west-2-data']));
   });
 
-  test('the policy of a key lets nobody in but by the policies of the account itself', () => {
+  test("key policies only delegate to the account's IAM policies", () => {
     const statements = signingKeys(prod).flatMap((key) => items(members(propertyOf(key, 'KeyPolicy'))['Statement']));
     expect(statements.map((statement) => members(statement)['Principal'])).toEqual(
       Array.from({ length: 4 }, () => ({ AWS: 'arn:aws:iam::333333333333:root' })),
     );
   });
 
-  test('keysigners alone sign, with these keys and in this way only', () =>
+  test('only keysigners can sign, and only with these keys and one algorithm', () =>
     expect(allowing(prod, 'kms:Sign')).toEqual(
       REGIONS.map((region) => ({
         role: `keysigner machines of prod in ${region}`,
@@ -144,7 +144,7 @@ describe('with the key in KMS', () => {
       })),
     ));
 
-  test('keysigners ask for the public halves of these keys only, and nobody gives a name to a key', () => {
+  test('keysigners can fetch only these public keys, and no role can change aliases or key policies', () => {
     expect(allowing(prod, 'kms:GetPublicKey').map(({ role, conditions }) => [role, conditions])).toEqual(
       REGIONS.map((region) => [
         `keysigner machines of prod in ${region}`,
@@ -155,13 +155,13 @@ describe('with the key in KMS', () => {
       expect(allowing(prod, action)).toEqual([]);
   });
 
-  test('the page of permissions tells who signs with them, and the policy of each of them, also of a copy', () => {
+  test('the permissions page lists the signing permission and the key policies', () => {
     const policies = readResourcePolicies(prod, createValues(prod));
     expect(policies.filter(({ resource }) => resource.Type === 'AWS::KMS::ReplicaKey')).toHaveLength(2);
     const sections = permissionsPage({ prod: readTopology(prod) }).split('\n### ');
     const aliases = '`kms:ResourceAliases` has `alias/picl-idp/ENV/idp-1`<br>`alias/picl-idp/ENV/idp-2`';
     const way = '`kms:SigningAlgorithm` is `RSASSA_PKCS1_V1_5_SHA_256`<br>and `kms:MessageType` is `DIGEST`';
-    const signing = `| \`kms:Sign\` | \`any key of several regions\` | ${aliases}<br>and ${way} |  |`;
+    const signing = `| \`kms:Sign\` | \`any multi-Region key\` | ${aliases}<br>and ${way} |  |`;
     expect(sections.filter((one) => one.includes('`kms:Sign`')).map((one) => one.split('\n')[0])).toEqual([
       'keysigner machines',
     ]);
@@ -173,7 +173,7 @@ describe('with the key in KMS', () => {
     ]);
   });
 
-  test('no key set of certificates is declared, made or read; that of access tokens is', () => {
+  test('there is no secret for certificate keys, but there is one for access token keys', () => {
     expect(readsKeySet(loadtest)).toContain('loadtest-us-west-2-services');
     expect(readsKeySet(prod)).toEqual([]);
     const keySets = declaredSecrets(named(chosen, 'prod')).filter(({ kind }) => kind === 'key-set');
@@ -183,7 +183,7 @@ describe('with the key in KMS', () => {
     );
   });
 
-  test('keysigners reach KMS without the internet, in the regions that serve', () => {
+  test('keysigners reach KMS through a VPC endpoint in each serving region', () => {
     expect(endpointsIn(prod, 'kms')).toEqual(['prod-us-east-1-network', 'prod-us-west-2-network']);
     const topology = readTopology(prod);
     const calling = topology.machines
@@ -194,19 +194,19 @@ describe('with the key in KMS', () => {
     expect(rows.map(({ roles }) => roles)).toEqual([['keysigner']]);
   });
 
-  test('a month costs a dollar for each key in each region, and what is signed', () => {
+  test('the cost estimate includes one dollar per key and region, plus signatures', () => {
     const { groups, unknown } = priceEnvironment(prod, { requestsPerSecond: 100 });
     const dollars = (what: string) =>
       groups.flatMap(({ lines }) => lines.filter((line) => line.what === what).map(dollarsOf));
     const keysOfOthers = resourcesOf(prod, 'AWS::KMS::Key').length - 2;
     expect(dollars('key')).toEqual([keysOfOthers + 4]);
-    // Ten certificates a second: 26.28 million a month, of which ten thousand cost three cents.
-    expect(dollars('signatures by KMS').map((sum) => sum.toFixed(2))).toEqual(['78.84']);
+    // Ten certificates per second is 26.28 million per month, at $0.03 per 10,000.
+    expect(dollars('KMS signatures').map((sum) => sum.toFixed(2))).toEqual(['78.84']);
     expect(unknown).toEqual([]);
   });
 });
 
-describe('when one key follows another', () => {
+describe('key rotation', () => {
   const planOf = (keys: readonly string[], published: readonly string[]) => {
     const environment = named(withKeys(keys, published), 'prod');
     const [region] = environment.regions;
@@ -218,22 +218,22 @@ describe('when one key follows another', () => {
   const promoted = planOf(both, ['idp-2', 'idp-1']);
   const retired = planOf(both, ['idp-2']);
 
-  test('the next one is published before it signs, and the one before stays published after', () =>
+  test('the new key is published before it signs, and the old key stays published afterwards', () =>
     expect([added, promoted, retired].map(({ settings }) => settings['KEYSIGNER_KMS_KEY_IDS'])).toEqual([
       `${IDP_1},${IDP_2}`,
       `${IDP_2},${IDP_1}`,
       IDP_2,
     ]));
 
-  test('machines of the release before keep the right to sign with theirs', () => {
+  test('old instances keep permission to sign with their key', () => {
     expect(promoted.statements).toEqual(added.statements);
     expect(retired.statements).toEqual(added.statements);
   });
 
-  test('a key that is gone may sign no more', () =>
+  test('a removed key can no longer be used to sign', () =>
     expect(JSON.stringify(planOf(['idp-2'], ['idp-2']).statements)).not.toContain(IDP_1));
 
-  test('a new key changes nothing of the one that is there', () => {
+  test('adding a key does not change the existing key', () => {
     const keysOf = (keys: readonly string[]) => {
       const environment = named(withKeys(keys, ['idp-1']), 'prod');
       const [region] = environment.regions;
@@ -247,7 +247,7 @@ describe('when one key follows another', () => {
     expect(keysOf(['idp-2', 'idp-1'])).toEqual(keysOf(['idp-1']));
   });
 
-  test('a copy of a key that the primary region does not have is refused', () => {
+  test('arnOf rejects a key that the primary region does not have', () => {
     const environment = named(chosen, 'prod');
     const [region] = environment.regions;
     if (region === undefined) throw new RangeError('prod has no region');
@@ -256,8 +256,8 @@ describe('when one key follows another', () => {
   });
 });
 
-describe('with the key in memory, as everywhere else', () => {
-  test('there is no key of KMS that signs, no role that may, and no way to KMS', () => {
+describe('with the key in memory (the default)', () => {
+  test('there is no KMS signing key, signing permission or KMS endpoint', () => {
     expect(signingKeys(loadtest)).toEqual([]);
     expect(allowing(loadtest, 'kms:Sign')).toEqual([]);
     expect(endpointsIn(loadtest, 'kms')).toEqual([]);
@@ -276,8 +276,8 @@ describe('with the key in memory, as everywhere else', () => {
       );
   });
 
-  test('nothing is paid for signatures', () => {
+  test('the cost estimate has no KMS signatures', () => {
     const { groups } = priceEnvironment(loadtest);
-    expect(groups.flatMap(({ lines }) => lines.map(({ what }) => what))).not.toContain('signatures by KMS');
+    expect(groups.flatMap(({ lines }) => lines.map(({ what }) => what))).not.toContain('KMS signatures');
   });
 });

@@ -1,4 +1,4 @@
-/** What each role of machines is told and may do: judged by the role's own schema before a template is written. */
+/** Tests each service's settings, permissions and user data. */
 
 import { describe, expect, test } from '@jest/globals';
 import { readWebheadConfig } from '../../app/webhead/config.ts';
@@ -33,44 +33,44 @@ test.each([
   expect(dbwriterPlan({ ...PROD, shape: { twoRegions } }, EAST).scalesWithLoad).toBe(scales);
 });
 
-describe('a setting that its role would refuse fails before a template is written', () => {
-  test('a webhead names each wrong one', () => {
+describe('invalid settings fail synthesis', () => {
+  test('a webhead with several invalid URLs, which are all reported', () => {
     const wrong: Environment = { ...PROD, accountsName: 'accounts idp' };
     expect(() => webheadPlan(wrong, EAST)).toThrow(
       /WEBHEAD_PUBLIC_URL: got "https:\/\/accounts idp".*WEBHEAD_CONTENT_URL/s,
     );
   });
 
-  test('a keysigner', () =>
+  test('a keysigner without a domain', () =>
     expect(() => keysignerPlan({ ...PROD, accountsName: '' }, EAST)).toThrow(
       /KEYSIGNER_DOMAIN: is missing, allowed: /,
     ));
 
-  test('a dbwriter, whose region is none', () =>
+  test('a dbwriter with an invalid region', () =>
     expect(() => dbwriterPlan(PROD, { ...EAST, name: 'the east' })).toThrow(
       /DBWRITER_REGION: got "the east", allowed: /,
     ));
 
-  test('a webhead without a ring node to ask', () =>
+  test('a webhead without Cassandra contact points', () =>
     expect(() => webheadPlan(PROD, { ...EAST, ringNodes: [] })).toThrow(
       /WEBHEAD_CASSANDRA_CONTACT_POINTS: is needed by the store cassandra/,
     ));
 
   test.each([
-    ['a client that has the id of another', [NOTES, NOTES]],
-    ['a client that is sent its codes in the clear', [{ ...NOTES, redirectUri: 'http://notes.example.org/' }]],
+    ['duplicate OAuth client ids', [NOTES, NOTES]],
+    ['an OAuth client that redirects over plain HTTP', [{ ...NOTES, redirectUri: 'http://notes.example.org/' }]],
   ])('a webhead with %s', (_, oauthClients) =>
     expect(() => webheadPlan({ ...PROD, oauthClients }, EAST)).toThrow(/WEBHEAD_OAUTH_CLIENTS: got /),
   );
 
-  test('an environment of one machine has no such roles', () => {
-    expect(() => webheadPlan(DEV, regionOf(DEV, 0))).toThrow(new RangeError('dev is one machine'));
-    expect(() => twoRegionsOf(DEV)).toThrow(new RangeError('dev is one machine'));
+  test('a single-instance environment, which has no clusters', () => {
+    expect(() => webheadPlan(DEV, regionOf(DEV, 0))).toThrow(new RangeError('dev is a single-instance environment'));
+    expect(() => twoRegionsOf(DEV)).toThrow(new RangeError('dev is a single-instance environment'));
   });
 });
 
-describe('what machines are told', () => {
-  test('the ring nodes of their own region, by their addresses, and never a balancer', () => {
+describe('service settings', () => {
+  test("use the addresses of the region's Cassandra nodes as contact points", () => {
     const { settings } = webheadPlan(PROD, WEST);
     expect(settings).toMatchObject({
       WEBHEAD_STORE: 'cassandra',
@@ -79,13 +79,13 @@ describe('what machines are told', () => {
     });
   });
 
-  test('one public URL in every region, since clients sign it', () =>
+  test('use the same public URL in every region, because clients sign it', () =>
     expect([EAST, WEST].map((region) => webheadPlan(PROD, region).settings['WEBHEAD_PUBLIC_URL'])).toEqual([
       'https://accounts.idp.example.org',
       'https://accounts.idp.example.org',
     ]));
 
-  test('access tokens name the URL that clients have, and token servers look for their keys there', () => {
+  test('use the public URL as the token issuer and for key discovery', () => {
     const url = 'https://accounts.idp.example.org';
     expect(keysignerPlan(PROD, WEST).settings).toMatchObject({
       KEYSIGNER_ISSUER: url,
@@ -97,23 +97,23 @@ describe('what machines are told', () => {
     });
   });
 
-  test('where Firefox finds the token servers', () =>
+  test('include the token server URL for Firefox', () =>
     expect(webheadPlan(PROD, EAST).settings['WEBHEAD_TOKENS_URL']).toBe('https://tokens.idp.example.org'));
 
-  test('OAuth clients beside Firefox, where an operator has added some', () => {
+  test('include extra OAuth clients only if some are configured', () => {
     expect(webheadPlan(PROD, EAST).settings).not.toHaveProperty('WEBHEAD_OAUTH_CLIENTS');
     const { settings } = webheadPlan({ ...PROD, oauthClients: [NOTES] }, EAST);
     expect(readWebheadConfig(settings).WEBHEAD_OAUTH_CLIENTS).toEqual([NOTES]);
   });
 
-  test('secrets by name, never their values', () => {
+  test('refer to secrets by name and never contain their values', () => {
     const values = Object.values(PLANS).flatMap((plan) => Object.entries(plan(PROD, EAST).settings));
     const secrets = values.filter(([setting]) => setting.endsWith('_SECRET'));
     expect(secrets).toHaveLength(14);
     expect(secrets.filter(([, value]) => !value.startsWith('secretsmanager:picl-idp/prod/'))).toEqual([]);
   });
 
-  test('mail goes by SES in prod and into the sink of the primary region in loadtest', () => {
+  test("send email through SES in prod, and to the primary region's sink in loadtest", () => {
     expect(dbwriterPlan(PROD, WEST).settings).toMatchObject({
       DBWRITER_MAIL_TRANSPORT: 'ses',
       DBWRITER_SES_REGION: 'us-west-2',
@@ -124,11 +124,11 @@ describe('what machines are told', () => {
     expect(settings).not.toHaveProperty('DBWRITER_SES_REGION');
   });
 
-  test('as many processes as their machines have processors', () =>
+  test('run one webhead process per vCPU', () =>
     expect(webheadPlan(PROD, EAST).settings['WEBHEAD_PROCESSES']).toBe('2'));
 });
 
-describe('what machines may do', () => {
+describe('service permissions', () => {
   const actionsOf = (plan: keyof typeof PLANS, environment = PROD) =>
     [
       ...new Set(
@@ -141,7 +141,7 @@ describe('what machines may do', () => {
       .flatMap(({ Resource }) => [Resource].flat())
       .map((arn) => arn.replace(/^.*:secret:picl-idp\/prod\/(.*)-\?{6}$/, '$1'));
 
-  test('only dbwriters read the keyring and the login that writes, and send mail', () => {
+  test('dbwriters read the keyring and the read-write Cassandra login, and send email', () => {
     expect(secretsOf('dbwriter')).toEqual([
       'sealing-keyring',
       'webhead-dbwriter',
@@ -161,23 +161,23 @@ describe('what machines may do', () => {
     ]);
   });
 
-  test('only keysigners read the keys that sign', () =>
+  test('keysigners read the signing keys', () =>
     expect(secretsOf('keysigner')).toEqual(['idp-key-set', 'token-key-set', 'webhead-keysigner']));
 
-  test('webheads read what they sign their calls with and the login that only reads', () => {
+  test('webheads read only their request signing secrets and a read-only Cassandra login', () => {
     expect(secretsOf('webhead')).toEqual(['webhead-dbwriter', 'webhead-keysigner', 'ring-role/webhead']);
     expect(actionsOf('webhead')).toEqual(['secretsmanager:GetSecretValue']);
   });
 
-  test('token servers read the login that only reads, what they sign with, and nothing of an account', () =>
+  test('token servers read only their signing secrets and a read-only Cassandra login', () =>
     expect(secretsOf('tokenserver')).toEqual(['tokenserver-dbwriter', 'token-signing', 'ring-role/tokenserver']));
 
-  test('mail is sent in the name of one sender', () => {
+  test('email can be sent from only one address', () => {
     const send = dbwriterPlan(PROD, EAST).statements.find(({ Action }) => [Action].flat().includes('ses:SendEmail'));
     expect(send?.Condition).toEqual({ StringEquals: { 'ses:FromAddress': 'accounts@idp.example.org' } });
   });
 
-  test('nobody sends mail where it ends in a sink', () =>
+  test('dbwriters have no SES permissions if the environment uses the mail sink', () =>
     expect(actionsOf('dbwriter', LOADTEST)).toEqual([
       'logs:CreateLogStream',
       'logs:PutLogEvents',
@@ -185,7 +185,7 @@ describe('what machines may do', () => {
       'sns:Publish',
     ]));
 
-  test('nobody opens a session on a keysigner', () =>
+  test('all services except keysigners allow SSM sessions', () =>
     expect(
       Object.values(PLANS)
         .map((plan) => plan(PROD, EAST))
@@ -203,7 +203,7 @@ describe('user data', () => {
   const script = (settings: Readonly<Record<string, string>>) =>
     userData({ ...WEBHEAD, files: [{ name: 'webhead', settings }] });
 
-  test('is a few lines that a reviewer can read', () =>
+  test('writes the settings file and starts the unit', () =>
     expect(script({ WEBHEAD_PORT: '8443' })).toBe(
       [
         '#!/bin/sh',
@@ -220,14 +220,14 @@ describe('user data', () => {
   test.each([
     ['a line break', 'a\nEND\nrm -rf /'],
     ['a quote', "it's"],
-    ['a blank', 'two words'],
+    ['a space', 'two words'],
     ['a dollar', '$HOME'],
     ['a back tick', '`id`'],
-    ['a hash, which a settings file may take for a comment', 'a#b'],
+    ['a hash sign, which could start a comment', 'a#b'],
     ['a list with a quote', '["it\'s"]'],
     ['a list with a line break', '["a\n"]'],
     ['a list with a backslash', '["\\""]'],
-  ])('refuses %s, and names the setting', (_, value) =>
+  ])('rejects %s and names the setting', (_, value) =>
     expect(() => script({ WEBHEAD_PUBLIC_URL: value })).toThrow(
       new RangeError(
         `WEBHEAD_PUBLIC_URL: got "${value}", allowed: letters, digits and _@%+=:,./?*~-, or a list as JSON`,
@@ -235,17 +235,17 @@ describe('user data', () => {
     ),
   );
 
-  test('has a list as JSON in single quotes, and is read back without them', () => {
+  test('single-quotes a JSON list, which parses back unchanged', () => {
     const list = JSON.stringify([{ ...NOTES, name: 'Notes # $HOME' }]);
     const text = script({ WEBHEAD_OAUTH_CLIENTS: list });
     expect(text).toContain(`\nWEBHEAD_OAUTH_CLIENTS='${list}'\n`);
     expect(readUserData(text).files['webhead']).toEqual({ AWS_REGION: 'us-east-1', WEBHEAD_OAUTH_CLIENTS: list });
   });
 
-  test('is encoded by CloudFormation, so that the template shows it', () =>
+  test('is base64-encoded by CloudFormation, so the template stays readable', () =>
     expect(encodedUserData({ ...WEBHEAD, files: [] })).toMatch(/Token/));
 
-  test('says why it starts nothing where the image has no program for the machine', () => {
+  test('has a comment instead of a start command if the image lacks the unit', () => {
     const text = userData({ ...WEBHEAD, role: 'generator', files: [] });
     expect(text).toBe(
       [
@@ -258,6 +258,6 @@ describe('user data', () => {
     expect(readUserData(text)).toEqual({ role: undefined, units: [], files: {} });
   });
 
-  test('has numbers and truths as text', () =>
+  test('converts numbers and booleans to strings', () =>
     expect(textSettings({ A: 1, B: true, C: 'c' })).toEqual({ A: '1', B: 'true', C: 'c' }));
 });

@@ -1,4 +1,4 @@
-/** Deletions of stacks that fail on the way are asked for again, and what cannot go is left and told. */
+/** Tests that failed stack deletions are retried, and that remaining stacks are reported. */
 
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
 import { type AssembledStack, readAssembly, stacksOf } from '../../operator/assembly.ts';
@@ -26,7 +26,7 @@ beforeAll(() => {
 afterAll(() => assembly.remove());
 afterEach(() => server.stop());
 
-/** Deletes the environment where deletions of its data fail so many times. */
+/** Deletes the environment while the first `failures` deletions of its data stack fail. */
 async function failing(failures: number, how?: 'cancelled') {
   server = await serveFailing({ [DATA]: failures }, REASON, how);
   process.env['AWS_ENDPOINT_URL'] = server.url;
@@ -34,35 +34,35 @@ async function failing(failures: number, how?: 'cancelled') {
   return { left, ofData: told.filter((line) => line.startsWith(DATA)), last: told.at(-1) };
 }
 
-test('a stack is asked again, and the reason told that began the last failure', async () => {
+test('a failed deletion is retried, and its root cause is reported', async () => {
   const { left, ofData, last } = await failing(1);
   expect(ofData).toEqual([
-    `${DATA}: goes`,
-    `${DATA}: is asked again, it refused: Topic: ${REASON}`,
-    `${DATA}: goes`,
-    `${DATA}: gone after 5 s`,
+    `${DATA}: deleting`,
+    `${DATA}: deletion failed, retrying: Topic: ${REASON}`,
+    `${DATA}: deleting`,
+    `${DATA}: deleted after 5 s`,
   ]);
   expect(left).toEqual([]);
-  expect(last).toBe('small-us-east-1-network: gone after 0 s');
+  expect(last).toBe('small-us-east-1-network: deleted after 0 s');
 });
 
-test('a deletion that CloudFormation accepts and gives up is asked for again, and the reason told', async () => {
+test('a deletion that CloudFormation cancels is retried, and the reason is reported', async () => {
   const { left, ofData } = await failing(1, 'cancelled');
   expect(ofData).toEqual([
-    `${DATA}: goes`,
-    `${DATA}: is asked again, it refused: ${REASON}`,
-    `${DATA}: goes`,
-    expect.stringMatching(/^small-us-east-1-data: gone after \d+ s$/),
+    `${DATA}: deleting`,
+    `${DATA}: deletion failed, retrying: ${REASON}`,
+    `${DATA}: deleting`,
+    expect.stringMatching(/^small-us-east-1-data: deleted after \d+ s$/),
   ]);
   expect(left).toEqual([]);
 });
 
-test('a stack that fails three times is left with what it needs, and all others go', async () => {
+test('after three failures, a stack and its dependencies remain and all other stacks are deleted', async () => {
   const { left, ofData, last } = await failing(9);
-  expect(ofData.at(-1)).toBe(`${DATA}: left, it refused: Topic: ${REASON}`);
+  expect(ofData.at(-1)).toBe(`${DATA}: deletion failed, giving up: Topic: ${REASON}`);
   expect(server.asked(DATA)).toBe(3);
   expect(left).toEqual(['small-us-east-1-network', DATA]);
-  expect(last).toBe('small-us-east-1-network: left, another stack needs it');
+  expect(last).toBe('small-us-east-1-network: not deleted, another stack depends on it');
   expect(server.asked('small-us-east-1-network')).toBe(0);
   expect(server.asked('small-us-west-2-network')).toBe(1);
 });

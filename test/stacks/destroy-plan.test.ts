@@ -1,4 +1,4 @@
-/** What `npm run destroy` shows before it deletes an environment, and which one it refuses. */
+/** Tests the summary that `npm run destroy` prints before deleting, and its check for protected environments. */
 
 import { expect, test } from '@jest/globals';
 import { type AssembledStack, stacksOf } from '../../operator/assembly.ts';
@@ -7,19 +7,19 @@ import { sharedStacks } from '../topology/support/assembly.ts';
 
 const loadtest = stacksOf(sharedStacks(), 'loadtest');
 
-test('loadtest loses all that it holds, and nothing is retained', () => {
+test('all stateful resources of loadtest are listed as lost, and none as retained', () => {
   expect(protectionText(loadtest)).toBeUndefined();
   const goes = lostResources(loadtest);
   expect(goes).toContain(
-    '6 x AWS::EC2::NetworkInterface: the address by which a machine is known to its neighbours and in the seeds of the ring',
+    "6 x AWS::EC2::NetworkInterface: the instance's fixed IP address, which its peers and the Cassandra seed list use",
   );
   expect(goes).toContain(
-    '25 x AWS::SecretsManager::Secret: its value, at once: CloudFormation leaves no days in which to recover it',
+    '25 x AWS::SecretsManager::Secret: its value, immediately: CloudFormation deletes secrets without a recovery window',
   );
   expect(retainedResources(loadtest).filter((line) => line.includes('retained'))).toEqual([]);
 });
 
-test('names of built images, records that proved names, and keys that can be brought back stay', () => {
+test('image parameters, certificate validation records and recoverable KMS keys are listed as remaining', () => {
   const stays = retainedResources(loadtest);
   const parameters = stays.filter((line) =>
     /^parameter \/imagebuilder\/picl-idp\/loadtest\/image\/(service|ring)\/[0-9a-f]{64} in us-(east-1|west-2)/.test(
@@ -28,20 +28,20 @@ test('names of built images, records that proved names, and keys that can be bro
   );
   expect(parameters).toHaveLength(4);
   expect(stays).toContain(
-    'the CNAME by which accounts.loadtest.idp.example.org was proven, in hosted zone Z0LOAD789ABCDEFGHIJK',
+    'the ACM validation CNAME for accounts.loadtest.idp.example.org, in hosted zone Z0LOAD789ABCDEFGHIJK',
   );
   expect(
-    stays.filter((line) => /\(AWS::KMS::Key\): can be brought back for (7|30) days$/.test(line)).length,
+    stays.filter((line) => /\(AWS::KMS::Key\): can be restored for (7|30) days$/.test(line)).length,
   ).toBeGreaterThan(1);
 });
 
-test('prod is refused, since it keeps its data', () => {
+test('prod cannot be destroyed, because it keeps data', () => {
   expect(protectionText(stacksOf(sharedStacks(), 'prod'))).toMatch(
-    /^(\d+) of \1 stacks have termination protection, since the environment keeps its data\. No command of ours lifts it\.$/,
+    /^(\d+) of \1 stacks have termination protection because the environment retains its data\. No picl-idp command disables it\.$/,
   );
 });
 
-test('a bucket and a vault that are in the way are told of', () => {
+test('buckets and vaults that could block the deletion are reported', () => {
   const [stack] = loadtest as [AssembledStack];
   const template = {
     Resources: {
@@ -51,8 +51,8 @@ test('a bucket and a vault that are in the way are told of', () => {
     },
   };
   expect(retainedResources([{ ...stack, name: 'one', template }]).slice(0, 3)).toEqual([
-    'one/Long (AWS::S3::Bucket): refuses to go as long as it holds an object, so empty it first',
-    'one/Safe (AWS::Backup::BackupVault): refuses to go as long as it holds a backup',
+    'one/Long (AWS::S3::Bucket): cannot be deleted while it contains objects, so empty it first',
+    'one/Safe (AWS::Backup::BackupVault): cannot be deleted while it contains backups',
     'one/Kept (AWS::S3::Bucket): retained',
   ]);
 });

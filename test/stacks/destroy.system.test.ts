@@ -1,4 +1,4 @@
-/** `npm run destroy` as an operator calls it, and the order in which stacks go, against a model of AWS. */
+/** Runs `npm run destroy` against moto. */
 
 import { spawn } from 'node:child_process';
 import {
@@ -54,20 +54,20 @@ beforeEach(async () => {
 const destroy = (parameters: readonly string[], typed = '') =>
   run(['small', '--assembly', assembly.folder, ...parameters], typed, moto);
 
-test('each stack goes after those that need it, and nothing is left', async () => {
+test('deletes all stacks, with dependents first', async () => {
   const { code, stdout, stderr } = await destroy(['--yes']);
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-  const gone = [...stdout.matchAll(/^(\S+): gone after \d+ s$/gm)].map(([, name]) => name);
+  const gone = [...stdout.matchAll(/^(\S+): deleted after \d+ s$/gm)].map(([, name]) => name);
   expect(gone.filter((name) => name?.includes('us-east-1'))).toEqual([
     'small-us-east-1-services',
     'small-us-east-1-data',
     'small-us-east-1-network',
   ]);
-  expect(stdout.trimEnd().split('\n').at(-1)).toBe('small is gone');
+  expect(stdout.trimEnd().split('\n').at(-1)).toBe('small is deleted');
   expect(await names()).toEqual([]);
 });
 
-test('the name of the environment, typed, deletes it', async () => {
+test('typing the environment name confirms the deletion', async () => {
   expect((await destroy([], 'small\n')).code).toBe(0);
   expect(await names()).toEqual([]);
 });
@@ -75,61 +75,61 @@ test('the name of the environment, typed, deletes it', async () => {
 test.each([
   ['another name', 'smal\n'],
   ['nothing', ''],
-])('%s, typed, deletes nothing', async (_, typed) => {
+])('typing %s deletes nothing', async (_, typed) => {
   const { code, stderr } = await destroy([], typed);
   expect(stderr).toBe('destroy: nothing was deleted, since "small" was not typed\n');
   expect(code).toBe(1);
   expect(await names()).toHaveLength(4);
 });
 
-test('a dry run shows and deletes nothing', async () => {
+test('a dry run prints the plan and deletes nothing', async () => {
   const { code, stdout } = await destroy(['--dry-run']);
   expect(stdout).toMatch(
-    /^small in account 123456789012: 4 stacks, 6 resources\nGoes for good:\n {2}4 x AWS::SNS::Topic: /,
+    /^small in account 123456789012: 4 stacks, 6 resources\nPermanently deleted:\n {2}4 x AWS::SNS::Topic: /,
   );
   expect(code).toBe(0);
   expect(await names()).toHaveLength(4);
 });
 
-test('an environment that keeps its data is refused, whatever is typed', async () => {
+test('rejects an environment that keeps data, even with confirmation', async () => {
   const { code, stdout, stderr } = await run(['large', '--yes', '--assembly', assembly.folder], 'large\n', moto);
-  expect(stderr).toMatch(/^destroy: large is not deleted: 1 of 1 stacks have termination protection, /);
+  expect(stderr).toMatch(/^destroy: cannot delete large: 1 of 1 stacks have termination protection because /);
   expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
 });
 
-test('another account than that of the environment is refused', async () => {
+test('rejects credentials for another account', async () => {
   const other = writeAssembly('210987654321', { 'small-us-east-1-network': exporting });
   const { code, stderr } = await run(['small', '--yes', '--assembly', other.folder], '', moto);
   other.remove();
-  expect(stderr).toBe('destroy: credentials: got those of account 123456789012, allowed: account 210987654321\n');
+  expect(stderr).toBe('destroy: credentials: got account 123456789012, expected account 210987654321\n');
   expect(code).toBe(1);
   expect(await names()).toHaveLength(4);
 });
 
-test('run again, it says what is not there', async () => {
+test('a second run succeeds and reports that the stacks do not exist', async () => {
   await destroy(['--yes']);
   const { code, stdout } = await destroy(['--yes']);
   expect(code).toBe(0);
-  expect(stdout.match(/is not there/g)).toHaveLength(4);
+  expect(stdout.match(/does not exist/g)).toHaveLength(4);
 });
 
-test('a stack that CloudFormation refuses to delete at once is asked again', async () => {
+test('retries a deletion that CloudFormation rejects immediately', async () => {
   await useNetworkOfData(stacks);
   const { told, slept } = await deletion(stacks);
   expect(told.filter((line) => line.startsWith('small-us-east-1-data: '))[0]).toMatch(
-    /: is asked again, it refused: The vpc '\S+' has dependencies and cannot be deleted\.$/,
+    /: deletion failed, retrying: The vpc '\S+' has dependencies and cannot be deleted\.$/,
   );
   expect(slept).toEqual([5000]);
 });
 
-test('what GuardDuty left in a network goes before it, and what it has in others stays', async () => {
+test("deletes GuardDuty's resources from the environment's VPC, but not from other VPCs", async () => {
   const [own, others] = [await networkOfData(stacks), await someNetwork()];
   const [, left] = [await watchedByGuardDuty(own), await watchedByGuardDuty(others)];
   const { told, left: stay } = await deletion(stacks);
   expect(stay).toEqual([]);
   expect(told.filter((line) => line.includes('GuardDuty'))).toEqual([
-    expect.stringMatching(/^small-us-east-1-data: GuardDuty's endpoint vpce-\w+ goes first$/),
-    expect.stringMatching(/^small-us-east-1-data: GuardDuty's security group sg-\w+ is gone$/),
+    expect.stringMatching(/^small-us-east-1-data: deleting GuardDuty endpoint vpce-\w+$/),
+    expect.stringMatching(/^small-us-east-1-data: deleted GuardDuty security group sg-\w+$/),
   ]);
   const ec2 = new EC2Client({ region: 'us-east-1' });
   expect(await findGuardDuty(ec2, others)).toEqual(left);
@@ -137,7 +137,7 @@ test('what GuardDuty left in a network goes before it, and what it has in others
   ec2.destroy();
 });
 
-test('a log group that a service made again after its stack was deleted goes as well', async () => {
+test('deletes a log group that was recreated after its stack was deleted', async () => {
   const deleted = writeAssembly(ACCOUNT, {
     'tiny-us-east-1-logs': (stack) => void new CfnLogGroup(stack, 'Words', { logGroupName: '/tiny/words' }),
   });
@@ -148,7 +148,7 @@ test('a log group that a service made again after its stack was deleted goes as 
   const { code, stdout } = await run(['tiny', '--yes', '--assembly', deleted.folder], '', moto);
   deleted.remove();
   expect(code).toBe(0);
-  expect(stdout).toContain('\nlog group /tiny/words in us-east-1: was made again, and is gone\ntiny is gone\n');
+  expect(stdout).toContain('\ndeleted recreated log group /tiny/words in us-east-1\ntiny is deleted\n');
   const { logGroups: groups = [] } = await logs.send(new DescribeLogGroupsCommand({}));
   expect(groups.map(({ logGroupName: name }) => name)).toEqual(['/tiny/words-of-others']);
   logs.destroy();
@@ -162,7 +162,7 @@ async function networkOfData(stacks: readonly AssembledStack[]): Promise<string>
   return resources.find(({ ResourceType: type }) => type === 'AWS::EC2::VPC')?.PhysicalResourceId ?? '';
 }
 
-/** A subnet that no stack made, in the network of one. */
+/** Creates an unmanaged subnet in the data stack's VPC, which blocks its deletion. */
 async function useNetworkOfData(stacks: readonly AssembledStack[]): Promise<void> {
   const ec2 = new EC2Client({ region: 'us-east-1' });
   await ec2.send(new CreateSubnetCommand({ VpcId: await networkOfData(stacks), CidrBlock: '10.0.0.0/24' }));
@@ -176,7 +176,7 @@ async function someNetwork(): Promise<string> {
   return vpc?.VpcId ?? '';
 }
 
-/** What GuardDuty makes where it watches machines. */
+/** Creates the endpoint and security group that GuardDuty adds to a monitored VPC. */
 async function watchedByGuardDuty(VpcId: string): Promise<GuardDutyParts> {
   const ec2 = new EC2Client({ region: 'us-east-1' });
   const { GroupId: groupId = '' } = await ec2.send(
@@ -211,7 +211,7 @@ async function names(): Promise<readonly string[]> {
   return found.flat().sort();
 }
 
-/** Runs the command as an operator does, who types. */
+/** Runs the command with `typed` as its standard input. */
 function run(parameters: readonly string[], typed: string, { environment }: Moto) {
   return new Promise<{ code: number | null; stdout: string; stderr: string }>((resolve) => {
     const child = spawn(

@@ -1,4 +1,4 @@
-/** `npm run guard` and `npm run snapshots` in a repository of their own, as a reviewer and a developer run them. */
+/** Runs `npm run guard` and `npm run snapshots` in a temporary git repository. */
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -27,7 +27,7 @@ const run = (program: string, ...parameters: readonly string[]): Ran =>
 
 beforeAll(() => {
   checkout(root);
-  // One environment is enough to lose something of.
+  // One environment is enough for these tests.
   copyFixtureRegions(root, ['prod']);
   writeFileSync(join(root, '.gitignore'), 'node_modules\ndist\n.build\n');
   git('init', '--quiet', '--initial-branch=main');
@@ -40,13 +40,13 @@ describe('before there are snapshots', () => {
   test.each([
     ['guard', '--base', 'HEAD'],
     ['review', 'HEAD'],
-  ])('%s exits with 2 and says what to do', (program, ...parameters) => {
+  ])('%s exits with 2 and prints the fix', (program, ...parameters) => {
     const { code, stdout, stderr } = run(program, ...parameters);
     expect(stderr).toMatch(/^\w+: [0-9a-f]{12} has no snapshots in .* run `npm run snapshots` and commit/);
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
   });
 
-  test('guard refuses a commit that is none', () => {
+  test('guard rejects an unknown base commit', () => {
     const { code, stderr } = run('guard', '--base', 'nowhere');
     expect(stderr).toBe('guard: --base: got nowhere, allowed: a commit of this repository\n');
     expect(code).toBe(2);
@@ -55,7 +55,7 @@ describe('before there are snapshots', () => {
 
 describe('snapshots', () => {
   test(
-    'that are missing, stale or left over are mended, and nothing else is touched',
+    'are created, updated or removed as needed, and other files are unchanged',
     () => {
       const kept = sharedStacks().filter((stack) => stack.environment === 'prod' || stack.environment === undefined);
       for (const [path, snapshot] of snapshotsOf(kept)) {
@@ -79,7 +79,7 @@ describe('snapshots', () => {
   );
 });
 
-describe('guard, when a volume of the last commit had another logical id', () => {
+describe("guard, after a volume's logical id has changed", () => {
   let resource: string;
   beforeAll(() => {
     const text = readFileSync(DATA, 'utf8');
@@ -91,19 +91,19 @@ describe('guard, when a volume of the last commit had another logical id', () =>
   });
 
   test(
-    'fails, and says first what would be lost and how to say that it is meant',
+    'fails, and first prints the lost resource and how to accept the change',
     () => {
       const { code, stdout } = run('guard', '--base', 'HEAD');
       expect(code).toBe(1);
       const lines = stdout.split('\n');
-      expect(lines[0]).toBe('Stateful resources that no stack would have any more:');
+      expect(lines[0]).toBe('Stateful resources that would be orphaned:');
       expect(lines[1]).toMatch(
         new RegExp(
-          `^ {2}${resource} \\(AWS::EC2::Volume\\) is left behind; RingRing1NodeVolume\\w+ seems to be the same`,
+          `^ {2}${resource} \\(AWS::EC2::Volume\\) is left behind; it appears to be renamed to RingRing1NodeVolume\\w+,`,
         ),
       );
       expect(lines[2]).toBe(
-        `    It stays in the account with what it holds, costs money until somebody deletes it, and may hold its name against a later deploy. If that is meant: --accept ${resource}`,
+        `    It stays in the account with its data, is billed until you delete it, and its name may conflict with a later deploy. If this is intended: --accept ${resource}`,
       );
       expect(stdout).toMatch(
         /^Stacks that differ from [0-9a-f]{12}:\n {2}prod-us-east-1-data: 1 added, \d+ changed, 1 removed$/m,
@@ -113,7 +113,7 @@ describe('guard, when a volume of the last commit had another logical id', () =>
   );
 
   test(
-    'passes what is said to be meant, and tells programs the same',
+    'passes with --accept, and lists the loss in its JSON output',
     () => {
       const { code, stdout } = run('guard', '--base', 'HEAD', '--json', '--accept', resource);
       expect(code).toBe(0);
@@ -129,17 +129,19 @@ describe('guard, when a volume of the last commit had another logical id', () =>
   );
 
   test(
-    'refuses to accept the loss of what is not lost',
+    'rejects --accept for an unaffected resource',
     () => {
       const { code, stderr } = run('guard', '--base', 'HEAD', '--accept', resource, 'prod-us-east-1-data/Nothing');
-      expect(stderr).toBe('guard: --accept: got prod-us-east-1-data/Nothing, allowed: what the guard refuses\n');
+      expect(stderr).toBe(
+        'guard: --accept: got prod-us-east-1-data/Nothing, allowed: a resource or stack that the guard rejects\n',
+      );
       expect(code).toBe(2);
     },
     SLOW_MS_MAX,
   );
 
   test(
-    'fails when AWS would refuse the change, though nothing is lost',
+    'fails if AWS would reject the change, even though nothing is lost',
     () => {
       const regions = join(root, 'regions/prod.ts');
       const text = readFileSync(regions, 'utf8');
@@ -147,21 +149,21 @@ describe('guard, when a volume of the last commit had another logical id', () =>
       const { code, stdout } = run('guard', '--base', 'HEAD', '--accept', resource);
       writeFileSync(regions, text);
       expect(stdout).toMatch(
-        /^Changes that AWS would refuse:\n {2}prod-us-east-1-data\/RingRing2NodeVolume\w+ shrinks from 200 to 100 GiB\. /,
+        /^Changes that AWS would reject:\n {2}prod-us-east-1-data\/RingRing2NodeVolume\w+ shrinks from 200 to 100 GiB\. /,
       );
       expect(code).toBe(1);
     },
     SLOW_MS_MAX,
   );
 
-  test('compares the last commit of main with the one before, once nothing else is changed', () => {
+  test('compares with the previous commit on main if the working tree is clean', () => {
     expect(findBase(undefined, root)).toBe(git('rev-parse', 'HEAD^'));
     writeFileSync(join(root, 'tsconfig.json'), '{}');
     expect(findBase(undefined, root)).toBe(git('rev-parse', 'HEAD'));
     git('checkout', '--', 'tsconfig.json');
   });
 
-  test('compares a branch with where it left main', () => {
+  test('compares a branch with its merge base', () => {
     const left = git('rev-parse', 'HEAD');
     git('checkout', '--quiet', '-b', 'work');
     git('commit', '--quiet', '--allow-empty', '--message', 'work');
@@ -225,10 +227,10 @@ describe('guard, after the account has changed', () => {
   );
 });
 
-describe('while an environment is wrong', () => {
+describe('with an invalid environment', () => {
   const fault = [
-    'environments are wrong:',
-    '  prod.regions[1].cidr: got "10.20.0.0/16", regions of one account have addresses of their own (prod.regions[0] has these)',
+    'invalid environment configuration:',
+    '  prod.regions[1].cidr: got "10.20.0.0/16", CIDR ranges in one account must not overlap (prod.regions[0] uses this range)',
   ];
   const file = join(root, 'regions/prod.ts');
   let right = '';
@@ -238,15 +240,15 @@ describe('while an environment is wrong', () => {
   });
   afterAll(() => writeFileSync(file, right));
 
-  test('guard compares nothing, says what is wrong, and says that it did not compare', () => {
+  test('guard prints the validation errors and exits with 2 without comparing', () => {
     const { code, stdout, stderr } = run('guard', '--base', 'HEAD');
     expect(stderr.split('\n').slice(0, 2)).toEqual(fault);
-    expect(stderr.trimEnd().split('\n').at(-1)).toBe('guard: the templates of these sources could not be made');
+    expect(stderr.trimEnd().split('\n').at(-1)).toBe('guard: the templates could not be synthesized');
     expect(stderr).not.toContain('    at ');
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
   });
 
-  test('synth says what is wrong, and nothing else', () => {
+  test('synth prints the validation errors without a stack trace', () => {
     const { code, stdout, stderr } = run('synth');
     expect(stderr.trimEnd().split('\n').slice(0, 2)).toEqual(fault);
     expect(stderr).not.toContain('    at ');

@@ -1,4 +1,4 @@
-/** What the guard says that AWS would refuse, what it lets through, and the way that it names. */
+/** Tests how the guard predicts updates that AWS would reject, and the fixes that it suggests. */
 
 import { describe, expect, test } from '@jest/globals';
 import type { Properties, Resource, Template } from '../../operator/assembly.ts';
@@ -14,13 +14,13 @@ interface SmallStack extends StackOptions {
   readonly resources: Template['Resources'];
 }
 
-/** What would be refused of stacks that become others. */
+/** Returns the predicted rejections for an update from `before` to `after`. */
 function refusalsOf(before: readonly SmallStack[], after: readonly SmallStack[]) {
   const whole = ({ name, resources, ...options }: SmallStack) => stackWith(name, resources, options);
   return compareStacks({ before: before.map(whole), after: after.map(whole) }).refusals;
 }
 
-/** What would be refused when one resource gets other properties. */
+/** Returns the predicted rejections for a change to one resource's properties. */
 function refusedChange(type: string, before: Properties, after: Properties, more: Partial<Resource> = {}) {
   const stack = (properties: Properties) => [
     { name: DATA, resources: { One: { Type: type, Properties: properties, ...more } } },
@@ -28,7 +28,7 @@ function refusedChange(type: string, before: Properties, after: Properties, more
   return refusalsOf(stack(before), stack(after)).map(({ resource, what }) => `${resource} ${what}`);
 }
 
-describe('a property that nobody can change', () => {
+describe('a property with update restrictions', () => {
   test.each([
     ['AWS::EC2::Volume', { Size: 200 }, { Size: 100 }, 'shrinks from 200 to 100 GiB'],
     [
@@ -48,7 +48,7 @@ describe('a property that nobody can change', () => {
       'AWS::OpenSearchService::Domain',
       { EncryptionAtRestOptions: { Enabled: true } },
       { EncryptionAtRestOptions: { Enabled: false } },
-      'loses its EncryptionAtRestOptions',
+      'disables EncryptionAtRestOptions',
     ],
     [
       'AWS::OpenSearchService::Domain',
@@ -56,7 +56,7 @@ describe('a property that nobody can change', () => {
       { EngineVersion: 'OpenSearch_2.9' },
       'changes its engine from OpenSearch_2.19 to OpenSearch_2.9',
     ],
-  ])('%s: %j -> %j is refused', (type, before, after, what) => {
+  ])('%s: %j -> %j is rejected', (type, before, after, what) => {
     expect(refusedChange(type, before, after)).toEqual([`${DATA}/One ${what}`]);
   });
 
@@ -64,44 +64,44 @@ describe('a property that nobody can change', () => {
     ['AWS::EC2::Volume', { Size: 100 }, { Size: 200 }],
     ['AWS::KMS::Key', { Description: 'old' }, { Description: 'new' }],
     ['AWS::OpenSearchService::Domain', { EngineVersion: 'OpenSearch_2.9' }, { EngineVersion: 'OpenSearch_2.19' }],
-  ])('%s: %j -> %j is let through', (type, before, after) => {
+  ])('%s: %j -> %j is allowed', (type, before, after) => {
     expect(refusedChange(type, before, after, { UpdatePolicy: { EnableVersionUpgrade: true } })).toEqual([]);
   });
 
-  test('the volume of an environment that keeps nothing may shrink with a new environment', () => {
+  test('recreating the environment is suggested for shrinking a volume without keepsData', () => {
     const stack = (size: number) => [
       { name: 'loadtest-us-east-1-data', resources: { One: { Type: 'AWS::EC2::Volume', Properties: { Size: size } } } },
     ];
     expect(refusalsOf(stack(50), stack(20))[0]?.way).toEqual([
       'Leave its size at 50 GiB or more.',
-      'Or delete the environment and deploy it anew: `npm run destroy -- loadtest`.',
+      'Or delete and redeploy the environment: `npm run destroy -- loadtest`.',
     ]);
   });
 });
 
-describe('a name that is taken until the old one is gone', () => {
+describe('a unique physical name', () => {
   const queue = (name: string): Resource => ({ Type: 'AWS::SQS::Queue', Properties: { QueueName: name } });
   const alias = { Type: 'AWS::KMS::Alias', Properties: { AliasName: 'alias/one', TargetKeyId: 'key' } };
 
-  test('is refused to a resource under another logical id', () => {
+  test('conflicts if its resource gets a new logical id', () => {
     const [refusal] = refusalsOf(
       [{ name: DATA, resources: { Old: queue('mails') } }],
       [{ name: DATA, resources: { New: queue('mails') } }],
     );
-    expect(refusal).toMatchObject({ resource: `${DATA}/New`, what: 'takes the name of `Old`' });
+    expect(refusal).toMatchObject({ resource: `${DATA}/New`, what: 'reuses the name of `Old`' });
   });
 
-  test('is refused to what is replaced because of something else', () => {
+  test('conflicts if another property forces a replacement', () => {
     const vault = (key: string): Resource => ({
       Type: 'AWS::Backup::BackupVault',
       Properties: { BackupVaultName: 'prod-ring', EncryptionKeyArn: key },
     });
     expect(refusedChange('AWS::Backup::BackupVault', vault('a').Properties ?? {}, vault('b').Properties ?? {})).toEqual(
-      [`${DATA}/One is replaced by one of the same name`],
+      [`${DATA}/One is replaced by a resource with the same name`],
     );
   });
 
-  test('is refused in another region to a secret that is copied there', () => {
+  test("conflicts with a secret's replica in another region", () => {
     const secret = (region: string) => ({
       name: `prod-${region}-secrets`,
       resources: {
@@ -117,13 +117,13 @@ describe('a name that is taken until the old one is gone', () => {
     expect(refusalsOf([secret('us-east-1')], [secret('us-west-2')])).toMatchObject([
       {
         resource: 'prod-us-west-2-secrets/One',
-        what: 'takes a name that `prod-us-east-1-secrets` has',
-        way: ['Leave us-east-1 the first region: what an environment has only once stands there.'],
+        what: 'reuses a name from `prod-us-east-1-secrets`',
+        way: ["Keep us-east-1 as the first region, which holds the environment's singleton resources."],
       },
     ]);
   });
 
-  test('is free when the stack that has it is deployed first, and when it is another name', () => {
+  test('does not conflict if the old stack is updated first, or if the name changes', () => {
     const deployed: readonly SmallStack[] = [
       { name: NETWORK, resources: { Old: alias } },
       { name: DATA, resources: {} },
@@ -148,9 +148,9 @@ describe('a name that is taken until the old one is gone', () => {
   });
 });
 
-describe('what a parent has only once', () => {
+describe('a resource that must be unique in its parent', () => {
   const endpoint = { VpcId: 'vpc-1', ServiceName: 'com.amazonaws.us-east-1.ssm', PrivateDnsEnabled: true };
-  /** What is said of a resource that gets another logical id. */
+  /** Returns the predicted rejections for changing a resource's logical ID. */
   const renamed = (type: string, properties: Properties, next = properties) =>
     refusalsOf(
       [{ name: NETWORK, resources: { Old: { Type: type, Properties: properties } } }],
@@ -158,20 +158,20 @@ describe('what a parent has only once', () => {
     );
 
   test.each([
-    ['AWS::EC2::VPCEndpoint', endpoint, 'private name'],
+    ['AWS::EC2::VPCEndpoint', endpoint, 'private DNS name'],
     ['AWS::EC2::VPCEndpoint', { VpcId: 'vpc-1', ServiceName: 's3', RouteTableIds: ['rtb-1', 'rtb-2'] }, 'route'],
     ['AWS::EC2::VPCGatewayAttachment', { VpcId: 'vpc-1', InternetGatewayId: 'igw-1' }, 'network'],
-    ['AWS::EC2::VPCPeeringConnection', { VpcId: 'vpc-1', PeerVpcId: 'vpc-2' }, 'pair of networks'],
+    ['AWS::EC2::VPCPeeringConnection', { VpcId: 'vpc-1', PeerVpcId: 'vpc-2' }, 'pair of VPCs'],
     ['AWS::EC2::SubnetRouteTableAssociation', { SubnetId: 'subnet-1', RouteTableId: 'rtb-1' }, 'subnet'],
     ['AWS::EC2::SubnetCidrReservation', { SubnetId: 'subnet-1', Cidr: '10.0.0.0/28' }, 'range'],
     ['AWS::EC2::FlowLog', { ResourceId: 'vpc-1', TrafficType: 'REJECT', LogGroupName: 'one' }, 'destination'],
-  ])('%s %j: a second one is refused while the first one stands', (type, properties, called) =>
+  ])('%s %j: a duplicate is rejected while the original exists', (type, properties, called) =>
     expect(renamed(type, properties)).toMatchObject([
-      { resource: `${NETWORK}/New`, what: `takes the ${called} of \`Old\`` },
+      { resource: `${NETWORK}/New`, what: `reuses the ${called} of \`Old\`` },
     ]),
   );
 
-  test('is free in another parent, and for an endpoint without a private name', () => {
+  test('does not conflict in another parent, or as an endpoint without private DNS', () => {
     expect(renamed('AWS::EC2::VPCEndpoint', endpoint, { ...endpoint, VpcId: 'vpc-2' })).toEqual([]);
     expect(renamed('AWS::EC2::VPCEndpoint', { ...endpoint, PrivateDnsEnabled: false })).toEqual([]);
   });
@@ -179,7 +179,7 @@ describe('what a parent has only once', () => {
   test.each([
     ['AWS::SQS::QueuePolicy', { Queues: ['one'], PolicyDocument: { Statement: [] } }],
     ['AWS::WAFv2::WebACLAssociation', { ResourceArn: 'balancer', WebACLArn: 'acl' }],
-  ])('%s: a second one takes the place of the first one, and goes with it', (type, properties) =>
+  ])('%s: renaming is breaking, because deleting the original also removes its replacement', (type, properties) =>
     expect(renamed(type, properties)).toMatchObject([{ resource: `${NETWORK}/New`, isBreaking: true }]),
   );
 });
@@ -197,17 +197,17 @@ describe('an export that a deployed stack imports', () => {
   });
   const nobody = (name: string) => ({ name, resources: {} });
 
-  test('cannot go before those who import it are deployed without it', () => {
+  test('cannot be removed until the importing stacks are updated', () => {
     expect(refusalsOf([network(), user(SERVICES)], [nobody(NETWORK), nobody(SERVICES)])).toMatchObject([
       {
         resource: NETWORK,
-        what: 'no longer exports what stack `services` imports',
+        what: 'removes an export that stack `services` imports',
         commands: [`npx cdk deploy --exclusively ${SERVICES}`],
       },
     ]);
   });
 
-  test('cannot go before a stack is deleted that the app no longer has, and that comes after all deploys', () => {
+  test('cannot be removed until an obsolete importing stack is deleted, after all deploys', () => {
     const [refusal] = refusalsOf([network(), user(SERVICES), user(DATA)], [nobody(NETWORK), nobody(SERVICES)]);
     expect(refusal?.commands).toEqual([
       `npx cdk deploy --exclusively ${SERVICES}`,
@@ -216,7 +216,7 @@ describe('an export that a deployed stack imports', () => {
     ]);
   });
 
-  test('has no order in which it can go where each stack waits for the other one', () => {
+  test('must be kept for one deploy if each stack has to be updated before the other', () => {
     const newExport = { New: { Value: 'new', Export: { Name: 'network:new' } } };
     const newUser = {
       name: SERVICES,
@@ -229,7 +229,7 @@ describe('an export that a deployed stack imports', () => {
     expect(refusal?.way[0]).toMatch(/^Keep the exports for one deploy/);
   });
 
-  test('cannot change its value, and a stack that only watches is deleted to make way', () => {
+  test('cannot change its value, and deleting the importer is suggested only for a monitoring stack', () => {
     const alarms = (name: string) => ({
       name,
       resources: {
@@ -240,7 +240,7 @@ describe('an export that a deployed stack imports', () => {
     const [machines, watchers] = [user(SERVICES), alarms(monitoring)].map((one) =>
       refusalsOf([network(), one], [network('10.0.1.0/24'), one]),
     );
-    expect(machines).toMatchObject([{ resource: NETWORK, what: 'replaces what stack `services` imports' }]);
+    expect(machines).toMatchObject([{ resource: NETWORK, what: 'replaces an export that stack `services` imports' }]);
     expect(machines?.[0]).not.toHaveProperty('commands');
     expect(watchers?.[0]?.commands).toEqual([
       `aws cloudformation delete-stack --region us-east-1 --stack-name ${monitoring}`,
@@ -248,19 +248,19 @@ describe('an export that a deployed stack imports', () => {
     ]);
   });
 
-  test('cannot change its text either', () => {
+  test('cannot change a literal value either', () => {
     const lifetime = (text: string) => ({
       name: NETWORK,
       resources: {},
       outputs: { Id: { Value: text, Export: { Name: 'network:id' } } },
     });
     expect(refusalsOf([lifetime('from 3:00'), user(SERVICES)], [lifetime('from 5:00'), user(SERVICES)])).toMatchObject([
-      { resource: NETWORK, what: 'changes the value of what stack `services` imports' },
+      { resource: NETWORK, what: 'changes the value of an export that stack `services` imports' },
     ]);
     expect(refusalsOf([lifetime('from 3:00')], [lifetime('from 5:00')])).toEqual([]);
   });
 
-  test('may go when nobody imports it, and when its stack stays deployed', () => {
+  test('can be removed if it is not imported, or if its stack stays deployed', () => {
     expect(refusalsOf([network(), nobody(SERVICES)], [nobody(NETWORK), nobody(SERVICES)])).toEqual([]);
     expect(refusalsOf([network(), user(SERVICES)], [nobody(SERVICES)])).toEqual([]);
   });

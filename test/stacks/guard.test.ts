@@ -1,4 +1,4 @@
-/** The guard: which changes of real templates it lets pass, and which it refuses, naming what would be lost. */
+/** Tests which template changes the guard reports as losing stateful resources. */
 
 import { describe, expect, test } from '@jest/globals';
 import type { AssembledStack, Template } from '../../operator/assembly.ts';
@@ -10,12 +10,12 @@ import { stacksAfter } from '../topology/support/synthesized.ts';
 const DATA = 'prod-us-east-1-data';
 const STACKS = sharedStacks();
 
-/** What the guard says when what stands was made from templates that a change turned into today's. */
+/** Compares a modified template, as the deployed version, with the current one. */
 function afterChangeFrom(name: string, undo: (template: Draft) => void) {
   return compareTemplates(templatesOf(changedStacks(STACKS, name, undo)), templatesOf(STACKS));
 }
 
-/** What the guard says when today's templates are changed. */
+/** Compares the current template, as the deployed version, with a modified one. */
 function afterChangeTo(name: string, change: (template: Draft) => void) {
   return compareTemplates(templatesOf(STACKS), templatesOf(changedStacks(STACKS, name, change)));
 }
@@ -32,7 +32,7 @@ const VOLUME = idOf(templateOf(DATA), 'AWS::EC2::Volume', 'Ring1Node');
 const ADDRESS = idOf(templateOf(DATA), 'AWS::EC2::NetworkInterface', 'RingRing1');
 
 describe('refused', () => {
-  test('a volume under another logical id, which is deleted and made anew', () => {
+  test("changing a volume's logical id", () => {
     const { losses } = afterChangeFrom(DATA, (template) => rename(template, VOLUME, 'VolumeOfRing1'));
     expect(losses[0]).toEqual({
       resource: `${DATA}/VolumeOfRing1`,
@@ -40,12 +40,12 @@ describe('refused', () => {
       fate: 'is left behind',
       because: [],
       movedTo: VOLUME,
-      lost: 'what the machine has on its disk',
+      lost: 'the data on the volume',
       isRetained: true,
     });
   });
 
-  test('a volume in another zone', () => {
+  test('moving a volume to another zone', () => {
     const { losses } = afterChangeTo(DATA, (template) => {
       resourceIn(template, 'AWS::EC2::Volume', VOLUME).Properties['AvailabilityZone'] = 'us-east-1b';
     });
@@ -53,11 +53,11 @@ describe('refused', () => {
       resource: `${DATA}/${VOLUME}`,
       fate: 'may be replaced',
       because: ['AvailabilityZone'],
-      lost: 'what the machine has on its disk',
+      lost: 'the data on the volume',
     });
   });
 
-  test('a volume that its stack would take along from now on', () => {
+  test("changing a volume's deletion policy to Delete", () => {
     const { losses, stacks } = afterChangeTo(DATA, (template) => {
       Object.assign(resourceIn(template, 'AWS::EC2::Volume', VOLUME), { DeletionPolicy: 'Delete' });
     });
@@ -67,13 +67,13 @@ describe('refused', () => {
         type: 'AWS::EC2::Volume',
         fate: 'is retained no more',
         because: ['DeletionPolicy'],
-        lost: 'what the machine has on its disk',
+        lost: 'the data on the volume',
       },
     ]);
     expect(stacks).toMatchObject([{ stack: DATA, changed: 1, replaced: 0, removed: 0 }]);
   });
 
-  test('an address of a ring node', () => {
+  test("changing a Cassandra node's address", () => {
     const { losses } = afterChangeTo(DATA, (template) => {
       resourceIn(template, 'AWS::EC2::NetworkInterface', ADDRESS).Properties['PrivateIpAddress'] = '10.20.40.99';
     });
@@ -84,7 +84,7 @@ describe('refused', () => {
     });
   });
 
-  test('a node that is gone: its volume and its address first, then what any deploy makes', () => {
+  test('removing a node, with its stateful resources listed first', () => {
     const { losses } = afterChangeTo(DATA, (template) => {
       for (const id of Object.keys(template.Resources)) if (id.startsWith('RingRing2')) delete template.Resources[id];
     });
@@ -102,7 +102,7 @@ describe('refused', () => {
     expect(others.filter(({ lost }) => lost !== undefined)).toEqual([]);
   });
 
-  test('an address that is replaced only because of the subnet that it refers to', () => {
+  test('replacing a network interface indirectly, through its subnet', () => {
     const template = (cidrBlock: string): Template => ({
       Resources: {
         Subnet: { Type: 'AWS::EC2::Subnet', Properties: { VpcId: 'vpc-1', CidrBlock: cidrBlock } },
@@ -119,7 +119,7 @@ describe('refused', () => {
     ]);
   });
 
-  test('a stack that is gone, with each thing in it that holds something', () => {
+  test('removing a stack, with each of its stateful resources listed', () => {
     const { losses, stacks } = compareTemplates(
       templatesOf(STACKS),
       templatesOf(STACKS.filter(({ name }) => name !== 'prod-us-west-2-data')),
@@ -136,14 +136,14 @@ describe('refused', () => {
     );
   });
 
-  test('another type under the same id', () => {
+  test("changing a resource's type under the same logical id", () => {
     const { losses } = afterChangeTo(DATA, (template) => {
       resourceIn(template, 'AWS::EC2::Volume', VOLUME).Type = 'AWS::EC2::NetworkInterface';
     });
     expect(losses[0]).toMatchObject({ resource: `${DATA}/${VOLUME}`, type: 'AWS::EC2::Volume', fate: 'is replaced' });
   });
 
-  test('a log group under another name loses nothing when the old one stays', () => {
+  test('renaming a log group, unless the old group is retained', () => {
     const STACK = 'prod-us-east-1-network';
     const renamed = (policy: string) =>
       afterChangeTo(STACK, (template) => {
@@ -153,7 +153,7 @@ describe('refused', () => {
       }).losses.find(({ type }) => type === 'AWS::Logs::LogGroup');
     expect(renamed('Retain')).toMatchObject({ fate: 'is replaced' });
     expect(renamed('Retain')?.lost).toBeUndefined();
-    expect(renamed('Delete')?.lost).toBe('the lines in it');
+    expect(renamed('Delete')?.lost).toBe('its logs');
   });
 
   test.each([
@@ -165,7 +165,7 @@ describe('refused', () => {
     ['prod-us-east-1-network', 'AWS::Route53::HostedZone'],
     ['prod-us-east-1-network', 'AWS::Logs::LogGroup'],
     ['dev-us-east-1-box', 'AWS::EC2::EIP'],
-  ])('%s without one of its %s', (stack, type) => {
+  ])('removing from %s one %s', (stack, type) => {
     const { losses } = afterChangeTo(stack, (template) => {
       const [id = ''] = Object.entries(template.Resources).find(([, { Type }]) => Type === type) ?? [];
       expect(id).not.toBe('');
@@ -176,12 +176,12 @@ describe('refused', () => {
   });
 });
 
-describe('let through', () => {
+describe('allowed', () => {
   test('no change at all', () => {
     expect(compareTemplates(templatesOf(STACKS), templatesOf(STACKS))).toEqual({ losses: [], stacks: [] });
   });
 
-  test('another tag of a volume', () => {
+  test("changing a volume's tags", () => {
     const { losses, stacks } = afterChangeTo(DATA, (template) => {
       resourceIn(template, 'AWS::EC2::Volume', VOLUME).Properties['Tags'] = [{ Key: 'Name', Value: 'another' }];
     });
@@ -196,7 +196,7 @@ describe('let through', () => {
     expect(stacks).toMatchObject([{ stack: DATA, state: 'new', changed: 0, replaced: 0, removed: 0 }]);
   });
 
-  test('a new launch template in place of one that holds nothing, which is told of', () => {
+  test('replacing a stateless launch template, which is still reported', () => {
     const { losses } = afterChangeTo(DATA, (template) => {
       const id = idOf(template, 'AWS::EC2::LaunchTemplate', 'Ring1Node');
       rename(template, id, 'Another');
@@ -205,17 +205,17 @@ describe('let through', () => {
   });
 });
 
-describe('a new ring image in prod', () => {
+describe('a new Cassandra image in prod', () => {
   const namesOfData = STACKS.map(({ name }) => name).filter((name) => /^prod-.*-data$/.test(name));
 
-  test('changes nothing at all while no node names it', () => {
+  test('changes nothing until a node pins it', () => {
     const dataOf = (stacks: readonly AssembledStack[]) =>
       templatesOf(stacks.filter(({ name }) => namesOfData.includes(name)));
     expect(namesOfData).toHaveLength(3);
     expect(compareTemplates(dataOf(STACKS), dataOf(sharedStacks(OTHER_RELEASE)))).toEqual({ losses: [], stacks: [] });
   });
 
-  test('changes the launch template of the node that names it, and neither its group nor another node', () => {
+  test('changes only the launch template of the node that pins it', () => {
     const after = prodWhoseFirstNodeStartsFrom('ami-0123456789abcdef0');
     const before = new Map([...templatesOf(STACKS)].filter(([name]) => after.has(name)));
     const { losses, stacks } = compareTemplates(before, after);
@@ -230,7 +230,7 @@ describe('a new ring image in prod', () => {
   });
 });
 
-/** Templates of prod with one image more on record, which one node names. */
+/** Returns prod's templates with an extra recorded image that the first node pins. */
 function prodWhoseFirstNodeStartsFrom(image: string): Templates {
   const record = {
     contentHash: 'a'.repeat(64),
@@ -243,7 +243,7 @@ function prodWhoseFirstNodeStartsFrom(image: string): Templates {
   );
 }
 
-/** Gives a resource another logical id, everywhere. */
+/** Changes a resource's logical ID and all references to it. */
 function rename(template: Draft, from: string, to: string): void {
   const renamed = JSON.parse(JSON.stringify(template).replaceAll(`"${from}"`, `"${to}"`)) as Template;
   Object.assign(template, renamed);

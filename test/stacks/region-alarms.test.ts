@@ -13,8 +13,8 @@ const nightly = synthesized(europeanEnvironment());
 
 test('an environment without us-east-1 gets a stack there with an alarm for each serving region', () =>
   expect(regionAlarms(nightly)).toEqual([
-    'perf-us-east-1-monitoring: perf us-east-1 / A region does not answer / eu-central-1',
-    'perf-us-east-1-monitoring: perf us-east-1 / A region does not answer / eu-west-1',
+    'perf-us-east-1-monitoring: perf us-east-1 / Region health check is failing / eu-central-1',
+    'perf-us-east-1-monitoring: perf us-east-1 / Region health check is failing / eu-west-1',
   ]));
 
 test('the nightly deletion covers that stack, and its schedules outlive it', () => {

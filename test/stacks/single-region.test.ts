@@ -51,10 +51,10 @@ describe('a single region', () => {
     const names = resourcesOf(SINGLE_PROD, 'AWS::CloudWatch::Alarm').map(({ resource }) =>
       String(resource.Properties?.['AlarmName']),
     );
-    expect(names.filter((name) => /backup|A region/.test(name)).sort()).toEqual([
-      'prod us-east-1 / A backup failed',
-      'prod us-east-1 / A region does not answer / us-east-1',
-      'prod us-east-1 / No backup was made for a day',
+    expect(names.filter((name) => /backup|region/i.test(name)).sort()).toEqual([
+      'prod us-east-1 / Backup job failed',
+      'prod us-east-1 / Daily backup is missing',
+      'prod us-east-1 / Region health check is failing / us-east-1',
     ]);
   });
 

@@ -1,4 +1,4 @@
-/** The snapshots that reviewers read: what the templates say now, and nothing that a release alone changes. */
+/** Tests that the committed snapshots match the templates and do not depend on the release hash. */
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,24 +15,24 @@ const HASH = 'c0ffee'.repeat(11).slice(0, 64);
 describe('test/stacks/snapshots', () => {
   const wanted = snapshotsOf(projectStacks());
 
-  test('there is a file for each stack, and none for a stack that is gone: npm run snapshots mends it', () => {
+  test('has exactly one file per stack: npm run snapshots updates them', () => {
     expect(filesBelow(SNAPSHOTS)).toEqual([...wanted.keys(), OPERATOR_SETTINGS_FILE].sort());
   });
 
-  test.each([...wanted.keys()])('%s is what the template says now, or npm run snapshots writes it anew', (path) => {
+  test.each([...wanted.keys()])('%s matches its template: npm run snapshots updates it', (path) => {
     expect(JSON.parse(readFileSync(join(SNAPSHOTS, path), 'utf8'))).toEqual(JSON.parse(wanted.get(path) ?? ''));
-    // The order of keys and the layout as well, so that a review shows the change and nothing else.
+    // Key order and formatting must match too, so that diffs show only real changes.
     expect(readFileSync(join(SNAPSHOTS, path), 'utf8') === wanted.get(path)).toBe(true);
   });
 
-  test('no file is too long to be read', () => {
+  test('every file is small enough to review', () => {
     const long = [...snapshotsOf(sharedStacks())].filter(
       ([, text]) => text.split('\n').length > 5000 || text.length > 150_000,
     );
     expect(long.map(([path]) => path)).toEqual([]);
   });
 
-  test('a release of app/ that changes no setting changes none of them', () => {
+  test('a new release with the same settings changes no snapshot', () => {
     const released = sharedStacks(OTHER_RELEASE);
     expect(JSON.stringify(released.map(({ template }) => template))).not.toBe(
       JSON.stringify(sharedStacks().map(({ template }) => template)),
@@ -41,7 +41,7 @@ describe('test/stacks/snapshots', () => {
   });
 });
 
-test('test/stacks/settings.json has every setting with its default, or npm run snapshots writes it anew', () => {
+test('test/stacks/settings.json lists every setting and default: npm run snapshots updates it', () => {
   const snapshot = readFileSync(SETTINGS_SNAPSHOT, 'utf8');
   expect(JSON.parse(snapshot)).toEqual(RELEASE_OF_SOURCES);
   expect(snapshot === releaseText(RELEASE_OF_SOURCES)).toBe(true);
@@ -53,7 +53,7 @@ test('the snapshot of settings that operator commands apply is current: npm run 
   expect(snapshot).toBe(operatorSettingsText(loadEnvironments().environments));
 });
 
-describe('the mask', () => {
+describe('maskHashes', () => {
   test.each([
     ['a hash of 64 digits', `/image/service/${HASH}`, '/image/service/<hash>'],
     ['an asset', `s3://bucket-111111111111-us-east-1/${HASH}.zip`, 's3://bucket-111111111111-us-east-1/<hash>.zip'],
@@ -76,8 +76,8 @@ describe('the mask', () => {
     ['an AMI', 'ami-00000000000000e02'],
     ['a logical id', 'NetworkringSlot0Subnet64B1E98E'],
     ['a hash of another length', `picl-idp-prod-service-${HASH.slice(0, 40)}`],
-    ['sixteen digits of anything else', `subnet-${HASH.slice(0, 16)}`],
-    ['twelve digits of an image that goes on with no date', `picl-idp-release-ring-${HASH.slice(0, 12)}`],
-    ['digits in capitals', HASH.toUpperCase()],
+    ['sixteen hex digits in an unrelated name', `subnet-${HASH.slice(0, 16)}`],
+    ['an image name without a build date', `picl-idp-release-ring-${HASH.slice(0, 12)}`],
+    ['uppercase hex digits', HASH.toUpperCase()],
   ])('leaves %s', (_, text) => expect(maskHashes(text)).toBe(text));
 });

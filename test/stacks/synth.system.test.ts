@@ -1,4 +1,7 @@
-/** The assembly of all environments: the same bytes wherever, whenever and with whatever it is made, and none with a finding. Slow: it bundles. */
+/**
+ * Tests that synthesis is reproducible, works offline and has no validation findings. It is slow because it bundles the
+ * release.
+ */
 
 import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
@@ -12,20 +15,22 @@ import { bytesOf, checkout, type Ran, runIn, temporaryFolder } from './support/c
 const SLOW_MS_MAX = 180_000;
 const SYNTH = ['tools/synth.ts', '--output', 'assembly'];
 const REPORT = 'validation-report.json';
-/** Whoever may make a name space of the network has an empty one there. CI may, so that nothing is left unproven there. */
+/** A command that runs a program in an empty network namespace, if the host permits one. CI must permit it. */
 const WITHOUT_NETWORK = [
   ['unshare', '--net'],
   ['unshare', '--map-root-user', '--net'],
 ].find(([command = '', ...parameters]) => spawnSync(command, [...parameters, 'true']).status === 0);
 if (WITHOUT_NETWORK === undefined)
-  process.stderr.write('NOT PROVEN: synth ran with a network, since this machine lets nobody make one that is empty\n');
+  process.stderr.write(
+    'NOT PROVEN: synth ran with network access, because this host does not permit network namespaces\n',
+  );
 const ELSEWHERE = {
   CDK_VALIDATION: 'false',
   NODE_OPTIONS: `--require=${join(process.cwd(), 'test/stacks/support/elsewhere.cjs')}`,
 };
 
 const folder = temporaryFolder();
-/** The CDK's command line tells AWS of each run, and asks the machine's metadata for credentials, unless it is told not to. */
+/** Stops the CDK CLI from sending telemetry and from requesting credentials from instance metadata. */
 const cdkEnvironment = (root: string) => ({
   PATH: `${root}/node_modules/.bin:${process.env['PATH']}`,
   HOME: folder.path,
@@ -38,7 +43,7 @@ let elsewhere: string;
 let first: Ran;
 beforeAll(() => {
   here = checkout(join(folder.path, 'here'));
-  // The release of these sources, which other tests need as well; elsewhere it is built anew.
+  // Reuse the release that other tests also build. The second checkout builds it from scratch.
   const release = buildRelease({ root: process.cwd(), releases: join(process.cwd(), 'dist') }).folder;
   cpSync(release, join(here, 'dist', basename(release)), { recursive: true });
   elsewhere = checkout(join(folder.path, 'else/where/deeper'));
@@ -46,7 +51,7 @@ beforeAll(() => {
 }, SLOW_MS_MAX);
 afterAll(() => folder.remove());
 
-/** Files whose bytes are not those of the first assembly, or that are in one only. The report is there only after validation. */
+/** Lists the files that differ from the first assembly, ignoring the validation report. */
 function differences(root: string, output: string): readonly string[] {
   const [one, other] = [bytesOf(join(here, 'assembly')), bytesOf(join(root, output))];
   return [...new Set([...one.keys(), ...other.keys()])].filter((path) => {
@@ -55,7 +60,7 @@ function differences(root: string, output: string): readonly string[] {
   });
 }
 
-test('with nothing in its environment and no network, synth finds nothing to complain of and says nothing but what there is', () => {
+test('synth succeeds without environment variables or a network, and prints only the list of stacks', () => {
   if (process.env['CI'] === 'true') expect(WITHOUT_NETWORK).toBeDefined();
   expect(first).toMatchObject({ code: 0, stderr: '' });
   const stacks = readAssembly(join(here, 'assembly'));
@@ -71,17 +76,17 @@ test('with nothing in its environment and no network, synth finds nothing to com
   expect(first.stdout).toMatch(new RegExp(`^all: ${stacks.length} stacks +${resources}$`, 'm'));
 });
 
-test('the report has no violation left, of any severity', () => {
+test('the validation report has no violations of any severity', () => {
   const { pluginReports } = JSON.parse(readFileSync(join(here, 'assembly', REPORT), 'utf8'));
-  // The rule pack has a report only when it finds something: that it is asked is shown below, by templates with findings.
+  // cdk-nag reports only when it has findings. The tests with a broken template below show that it runs.
   expect(pluginReports).toMatchObject([
     { pluginName: 'CloudFormation Validate', conclusion: 'success', violations: [] },
   ]);
 });
 
-test('a folder that holds something else is refused, and left as it is', () => {
+test('an output directory with unrelated files is rejected and left unchanged', () => {
   const { code, stderr } = runIn(here, ['tools/synth.ts', '--output', 'lib']);
-  expect(stderr).toContain("option '--output <folder>' argument 'lib' is invalid. Allowed: a folder that is not there");
+  expect(stderr).toContain("option '--output <folder>' argument 'lib' is invalid. Allowed: a folder that is new");
   expect(code).toBe(1);
   expect(bytesOf(join(here, 'lib')).size).toBeGreaterThan(10);
 });
@@ -92,12 +97,12 @@ describe('a run that lists the acknowledged findings, without validation', () =>
     second = runIn(elsewhere, [...SYNTH, '--acknowledged'], { environment: ELSEWHERE });
   }, SLOW_MS_MAX);
 
-  test('gives the same bytes in another folder, on another day and with a network that answers nobody', () => {
+  test('produces identical output in another directory, on another date and without a network', () => {
     expect(second).toMatchObject({ code: 0, stderr: '' });
     expect(differences(elsewhere, 'assembly')).toEqual([]);
   });
 
-  test('gives each rule with its reasons, each a sentence, and where it was given', () => {
+  test('prints each rule with its reason as a sentence, and its locations', () => {
     const lines = second.stdout.trimEnd().split('\n');
     const reasons = lines.filter((line) => !line.startsWith('  '));
     const hasTwoRegions = loadEnvironments().environments.some(({ shape }) => 'twoRegions' in shape);
@@ -107,13 +112,13 @@ describe('a run that lists the acknowledged findings, without validation', () =>
   });
 });
 
-test('nothing in an assembly tells where it was made', () => {
+test("the assembly does not contain the checkout's path", () => {
   const telling = [...bytesOf(join(here, 'assembly'))].filter(([, bytes]) => bytes.includes(folder.path));
   expect(telling.map(([path]) => path)).toEqual([]);
 });
 
 test(
-  'the CDK makes the same bytes by its own command line, of which a reviewer has the diff',
+  'the CDK CLI produces identical output',
   () => {
     const run = runIn(here, ['node_modules/aws-cdk/bin/cdk', 'synth', '--quiet', '--output', 'by-cdk'], {
       environment: { ...cdkEnvironment(here), CDK_VALIDATION: 'false' },
@@ -124,11 +129,11 @@ test(
   SLOW_MS_MAX,
 );
 
-describe('a template with a finding of each kind', () => {
+describe('a template with a cdk-nag finding and a validation finding', () => {
   let broken: string;
   beforeAll(() => {
     broken = checkout(join(folder.path, 'broken'));
-    // The release is that of the same sources.
+    // The sources are the same, so reuse the release.
     cpSync(join(here, 'dist'), join(broken, 'dist'), { recursive: true });
     writeFileSync(
       join(broken, 'bin/idp.ts'),

@@ -97,7 +97,7 @@ describe('bakes', () => {
 test.each([
   [{ 'Cost,Center': 'a' }, /^perf\.tags\.Cost,Center: got "a", must be a tag key of 1 to 128 ASCII letters/],
   [{ Team: '' }, /^perf\.tags\.Team: got "", must be a tag value of 1 to 255 ASCII letters/],
-  [{ Team: 4711 }, /^perf\.tags\.Team: got 4711, must be text in quotes: /],
+  [{ Team: 4711 }, /^perf\.tags\.Team: got 4711, must be a quoted string: /],
   [Object.fromEntries(Array.from({ length: 26 }, (_, index) => [`k${index}`, 'v'])), /must be at most 25 tags$/],
 ])('invalid tags are rejected: %#', (tags, error) =>
   expect(environmentFaults([{ ...europeanEnvironment(), tags }])).toEqual([expect.stringMatching(error)]),

@@ -1,17 +1,17 @@
 #!/bin/sh
-# What every machine has: clock, log agent, and nothing that changes, listens or dumps by itself.
-# Runs as root in an Ubuntu 24.04 or a Debian 12 root file system, booted or not.
+# Base setup for all images: time sync and rsyslog, with automatic updates, SSH and core dumps disabled.
+# Runs as root in an Ubuntu 24.04 or Debian 12 root file system, booted or not.
 set -eu
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 
-# cloud-init chooses the package mirror of the region while it runs; with its errors the image can be made all the same.
+# Wait for cloud-init to select the regional package mirror. Its errors do not prevent the build.
 if command -v cloud-init >/dev/null; then cloud-init status --wait >/dev/null || true; fi
 
-# A package may start its service when it is installed. In an image nothing starts; clean-up.sh takes this away again.
+# Prevent packages from starting services on installation. clean-up.sh removes this file.
 printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d
 chmod 0755 /usr/sbin/policy-rc.d
 
-# Machines are replaced, never upgraded.
+# Instances are replaced, never upgraded.
 cat >/etc/apt/apt.conf.d/90picl-idp <<'END'
 APT::Install-Recommends "false";
 APT::Periodic::Enable "0";
@@ -21,7 +21,7 @@ DPkg::Lock::Timeout "300";
 END
 systemctl mask --quiet apt-daily.timer apt-daily.service apt-daily-upgrade.timer apt-daily-upgrade.service \
   unattended-upgrades.service motd-news.timer update-notifier-download.timer ua-timer.timer fwupd-refresh.timer
-# The agent of Systems Manager is a snap on Ubuntu, and a snap renews itself unless it is held.
+# On Ubuntu the SSM agent is a snap, which updates itself unless it is held.
 if [ -e /run/snapd.socket ]; then
   timeout 300 snap wait system seed.loaded
   snap refresh --hold >/dev/null
@@ -40,12 +40,12 @@ done
 apt-get install --quiet --yes \
   ca-certificates chrony e2fsprogs iproute2 netbase openssl rsyslog rsyslog-relp udev unzip util-linux xfsprogs
 
-# Operators come through Systems Manager; no machine listens for SSH.
+# Operators connect through SSM, so SSH is disabled.
 # --force replaces the alias sshd.service, which exists wherever ssh.service was enabled.
 systemctl mask --quiet --force ssh.service ssh.socket sshd.service
 
-# The time service of EC2 stands at a link-local address, so that it is reached from subnets without any route out.
-# It smears leap seconds, so no table of them is read here. Programs of the machine may ask how far its clock is off.
+# Amazon Time Sync has a link-local address, so isolated subnets can reach it.
+# It smears leap seconds, so no leap second table is used. Local programs may query the clock offset.
 mkdir -p /etc/chrony
 cat >/etc/chrony/chrony.conf <<'END'
 server 169.254.169.123 prefer iburst minpoll 4 maxpoll 4
@@ -55,7 +55,7 @@ rtcsync
 bindcmdaddress 127.0.0.1
 END
 systemctl enable --quiet chrony.service
-# The log agent of the release runs the same program, with a configuration of its own. What the journal has is not written a second time.
+# The log agent runs its own rsyslogd. The default service would only duplicate the journal.
 systemctl disable --quiet rsyslog.service
 systemctl mask --quiet rsyslog.service
 
@@ -67,20 +67,20 @@ RuntimeMaxUse=64M
 MaxRetentionSec=7day
 END
 
-# The memory of a service holds keys, so that none of it is ever written to a disk.
+# Service memory contains keys, so disable core dumps and swap.
 printf '[Coredump]\nStorage=none\nProcessSizeMax=0\n' >/etc/systemd/coredump.conf.d/picl-idp.conf
 printf '[Manager]\nDefaultLimitCORE=0\n' >/etc/systemd/system.conf.d/picl-idp.conf
 cat >/etc/sysctl.d/60-picl-idp.conf <<'END'
 kernel.core_pattern = |/bin/false
 fs.suid_dumpable = 0
 END
-# Connections between regions carry smaller packets than machines send. TCP finds that out by itself, also where no router's word arrives.
+# Inter-region links have a smaller MTU than instances. MTU probing detects this even without ICMP messages.
 echo 'net.ipv4.tcp_mtu_probing = 1' >/etc/sysctl.d/60-picl-idp-packets.conf
 systemctl mask --quiet apport.service swap.target
 if [ -f /etc/fstab ]; then sed -i -E '/^[^#[:space:]]+[[:space:]]+[^[:space:]]+[[:space:]]+swap[[:space:]]/d' /etc/fstab; fi
 
-# Instance metadata is asked by token (version 2) and nothing else is tried at boot; no user has a password or a key.
-# The network is configured once. By default cloud-init also handles hotplug on EC2, and would take over a Cassandra node's attached interface.
+# Use only the EC2 data source (IMDSv2), and disable root and password logins.
+# Configure the network once. By default cloud-init also handles hotplug on EC2, and would take over a Cassandra node's attached interface.
 mkdir -p /etc/cloud/cloud.cfg.d
 cat >/etc/cloud/cloud.cfg.d/90-picl-idp.cfg <<'END'
 datasource_list: [Ec2]

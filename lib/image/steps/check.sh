@@ -1,6 +1,6 @@
 #!/bin/sh
-# Asks a machine that was started from the image, without any role, whether it is what the other steps promise.
-# Takes IMAGE_KIND, NODE_VERSION, and for a ring image CASSANDRA_VERSION.
+# Verifies the image on a test instance that has no role.
+# Inputs: IMAGE_KIND, NODE_VERSION and, for a Cassandra image, CASSANDRA_VERSION.
 set -eu
 
 fail() {
@@ -11,7 +11,7 @@ fail() {
 version=$(/opt/picl-idp/node/bin/node --version)
 [ "$version" = "v$NODE_VERSION" ] || fail "Node must be v$NODE_VERSION, got $version"
 
-# A program without its settings says so and exits with 78: the release and its Node fit each other.
+# Exit code 78 (missing settings) shows that the release runs on this version of Node.
 code=0
 said=$(env -i /opt/picl-idp/node/bin/node /opt/picl-idp/release/webhead.js 2>&1) || code=$?
 [ $code = 78 ] || fail "webhead.js without settings must exit with 78, got $code: $said"
@@ -48,7 +48,7 @@ fi
 agent=/run/picl-idp-log-agent
 mkdir -p $agent
 printf 'module(load="%s")\n' imfile imjournal mmutf8fix omrelp >$agent/check.conf
-# Its exit code is no guide: warnings, which differ between versions, also make it 1.
+# Ignore the exit code, because version-dependent warnings also make it 1.
 said=$(rsyslogd -N 1 -f $agent/check.conf 2>&1) || true
 case $said in
 *'could not load module'* | *'could not open config'*) fail "rsyslogd must load the modules of the log agent, got: $said" ;;

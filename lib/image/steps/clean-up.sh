@@ -1,12 +1,12 @@
 #!/bin/sh
-# Takes away what was of the machine that the image was made on: identity, keys, logs, lists of packages.
+# Removes the build instance's identity, keys, logs and package lists.
 set -eu
 
 rm -f /usr/sbin/policy-rc.d
 apt-get clean
 rm -rf /var/lib/apt/lists/* /var/cache/apt/*.bin
 
-# Empty, not absent: then systemd makes a new one at the next boot, and keeps it.
+# An empty file makes systemd generate and persist a new ID at the next boot.
 : >/etc/machine-id
 rm -f /var/lib/dbus/machine-id /var/lib/systemd/random-seed /var/lib/chrony/chrony.drift
 if command -v cloud-init >/dev/null; then cloud-init clean --logs; fi

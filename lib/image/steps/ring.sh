@@ -1,12 +1,11 @@
 #!/bin/sh
-# What the ring image has beside the release: Java 17, the jars of Cassandra and of Jolokia, by which the node's program asks it, at
-# /opt/cassandra/lib, and a kernel that suits them.
-# Cassandra never starts here: a node that did would give its host id and tokens to every machine of this image.
-# Takes CASSANDRA_VERSION, JOLOKIA_VERSION, and CASSANDRA_JARS_SHA256 over the list that `sha256sum` gives of the jars, sorted by name.
+# Installs Java 17 and the Cassandra and Jolokia jars (in /opt/cassandra/lib), and tunes the kernel.
+# Cassandra must not start here, or every instance of the image would inherit the same host ID and tokens.
+# Inputs: CASSANDRA_VERSION, JOLOKIA_VERSION and CASSANDRA_JARS_SHA256 (over the jars' `sha256sum` output, sorted by name).
 set -eu
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 
-# The package of the Java runtime writes below this folder, which a small root file system lacks.
+# The Java package needs this directory, which minimal root file systems lack.
 mkdir -p /usr/share/man/man1
 apt-get update --quiet
 apt-get install --quiet --yes openjdk-17-jre-headless procps
@@ -54,7 +53,7 @@ END
     org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies \
     -DoutputDirectory=/opt/cassandra/lib -DincludeScope=runtime
   chmod -R u=rwX,go=rX /opt/cassandra
-  # Maven was here for this alone: whatever came with it goes with it.
+  # Remove Maven and the packages that were installed with it.
   dpkg-query --show --showformat='${Package}\n' | LC_ALL=C sort | LC_ALL=C comm -13 "$folder/packages" - |
     xargs --no-run-if-empty apt-get purge --quiet --yes
   rm -rf "$folder"
@@ -64,12 +63,12 @@ if [ "$(digest_of_jars)" != "$CASSANDRA_JARS_SHA256" ]; then
   exit 1
 fi
 
-# The user came with the release. Before each start the node's own program writes here, as that user.
+# release.sh created the user. cassandra-node.js writes the configuration here before each start.
 install -d -o cassandra -g cassandra -m 0750 /etc/cassandra
-# The node's own volume is mounted here, and brings its owner and mode along.
+# The mount point of the data volume, which has its own owner and mode.
 install -d -o cassandra -g cassandra -m 0750 /var/lib/cassandra
 
-# What messages tell operators to run: the node's own program, with the settings that user data wrote, which root alone reads.
+# A wrapper for operators. It uses sudo because only root can read the node's settings.
 cat >/usr/local/bin/cassandra-node <<'END'
 #!/bin/sh
 if [ "$(id -u)" != 0 ]; then exec sudo "$0" "$@"; fi
@@ -77,7 +76,7 @@ exec /opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning --env-fil
 END
 chmod 0755 /usr/local/bin/cassandra-node
 
-# Streams and quiet connections live longer than a stateful firewall remembers them: ask after 60 s, every 60 s, 5 times.
+# TCP keepalives stop stateful firewalls from dropping idle connections: 5 probes, 60 s apart, after 60 s.
 cat >/etc/sysctl.d/60-picl-idp-cassandra.conf <<'END'
 vm.max_map_count = 1048575
 vm.swappiness = 1
@@ -85,7 +84,7 @@ net.ipv4.tcp_keepalive_time = 60
 net.ipv4.tcp_keepalive_intvl = 60
 net.ipv4.tcp_keepalive_probes = 5
 END
-# The node's own address has rules and a table of its own, which networkd would take away when it starts anew.
+# Stop networkd from deleting the node's policy routing rules and routes when it restarts.
 mkdir -p /etc/systemd/networkd.conf.d
 cat >/etc/systemd/networkd.conf.d/picl-idp.conf <<'END'
 [Network]

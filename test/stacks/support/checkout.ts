@@ -1,4 +1,4 @@
-/** The sources in another folder, with their packages elsewhere, and what is run there. */
+/** Copies the project to a temporary directory and runs its programs there. */
 
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
@@ -25,13 +25,13 @@ export interface Ran {
   readonly stderr: string;
 }
 
-/** A folder for copies, which goes with `remove`. */
+/** Creates a temporary directory that `remove` deletes. */
 export function temporaryFolder(): { readonly path: string; remove(): void } {
   const path = mkdtempSync(join(tmpdir(), 'picl-idp-stacks-'));
   return { path, remove: () => rmSync(path, { recursive: true, force: true }) };
 }
 
-/** Copies the sources. What Node compiled of their packages is common to all copies. @returns the folder. */
+/** Copies the sources, and links the shared `node_modules` and compile cache. @returns `folder`. */
 export function checkout(folder: string): string {
   for (const part of PARTS) cpSync(part, join(folder, part), { recursive: true });
   for (const part of ['node_modules', COMPILED]) {
@@ -42,7 +42,9 @@ export function checkout(folder: string): string {
   return folder;
 }
 
-/** Runs a program of the sources with nothing in its environment but what is given. @param before a command that runs it in turn. */
+/**
+ * Runs a Node program with only the given environment variables. @param before a wrapper command, such as `unshare`.
+ */
 export function runIn(
   folder: string,
   program: readonly string[],
@@ -65,7 +67,7 @@ export function runIn(
   return { code: status, stdout, stderr };
 }
 
-/** The bytes of every file of a folder by its path. */
+/** Reads all files under a directory, keyed by relative path. */
 export function bytesOf(folder: string): ReadonlyMap<string, Buffer> {
   return new Map(
     readdirSync(folder, { recursive: true, withFileTypes: true })

@@ -1,4 +1,4 @@
-/** Preloaded into every process of a synth: it is another day, and there is no network. */
+/** A preload script that shifts the date and blocks network connections, to test that synthesis is reproducible. */
 
 const { Socket } = require('node:net');
 
@@ -18,5 +18,5 @@ globalThis.Date = class extends RealDate {
 };
 
 Socket.prototype.connect = () => {
-  throw new Error('a synth must not call anybody');
+  throw new Error('synthesis must not open network connections');
 };

@@ -1,20 +1,23 @@
-/** A CloudFormation whose deletions fail afterwards, with events, as AWS's do and moto's never: moto refuses at once or not at all. */
+/**
+ * A fake CloudFormation whose deletions fail asynchronously with stack events, as on AWS. Moto can fail only
+ * synchronously.
+ */
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 export interface FailingCloudFormation {
   readonly url: string;
-  /** How often a stack was asked to go. */
+  /** The number of DeleteStack calls for a stack. */
   readonly asked: (stack: string) => number;
   stop(): Promise<void>;
 }
 
 /**
- * Serves any stack that is asked for.
- * @param failures how many deletions of a stack fail before one succeeds, by its name. @default none
- * @param reason why a resource of it does not go.
- * @param how `cancelled`: the deletion is given up, and the stack is as it was.
+ * Starts the server, which treats every stack name as existing.
+ * @param failures the number of deletions that fail before one succeeds, by stack name. @default none
+ * @param reason the status reason of the failure.
+ * @param how `cancelled` aborts the deletion and leaves the stack unchanged.
  */
 export async function serveFailing(
   failures: Readonly<Record<string, number>>,
@@ -38,7 +41,7 @@ export async function serveFailing(
       asked.set(name, timesAsked(name) + 1);
       return '';
     },
-    // The newest first. What failed before the last attempt, and what follows from the first failure, explains nothing.
+    // Newest first. Only the first failure of the latest attempt is the root cause.
     DescribeStackEvents: (name) =>
       `<StackEvents>${[
         event('x', arnOf(name), 'DELETE_FAILED', 'The following resource(s) failed to delete: [Queue, Topic].'),

@@ -1,4 +1,4 @@
-/** An environment of four small stacks that need each other, and its deletion. */
+/** A fixture environment of four small stacks with dependencies, for deletion tests. */
 
 import { CfnOutput, Fn, type Stack } from 'aws-cdk-lib';
 import { CfnVPC } from 'aws-cdk-lib/aws-ec2';
@@ -14,7 +14,7 @@ export const SMALL: Readonly<Record<string, Build>> = {
   'small-us-west-2-network': exporting,
 };
 
-/** Deletes stacks in this process, without waiting. */
+/** Deletes stacks in-process with a fake clock. */
 export async function deletion(stacks: readonly AssembledStack[]) {
   const told: string[] = [];
   const slept: number[] = [];
