@@ -1,4 +1,6 @@
-/** `accounts.growth`: polls and login look-ups with a million accounts against a thousand, through the webheads of each. */
+/**
+ * The `accounts.growth` benchmark: status polls and account lookups with a million accounts, compared with a thousand.
+ */
 
 import { join } from 'node:path';
 import { alternate, type BenchRow } from './bench-row.ts';
@@ -10,7 +12,7 @@ import { expectOk, startGenerator } from './workers.ts';
 
 const FEW = 1000;
 const MANY = 1_000_000;
-/** Sessions whose tokens are known, spread over all accounts. */
+/** The number of sessions with known tokens, spread across all accounts. */
 const SIGNERS = 1000;
 const ROUNDS = 9;
 const SLICE_MS = 1000;
@@ -26,7 +28,7 @@ export const accountsGrowth: BenchRow = {
     const ask = async ({ url, signers, meter }: Filled) => {
       const load = { url, connections: bench.count(CONNECTIONS), ms: bench.ms(SLICE_MS) };
       const poll = { ...load, method: 'GET', path: '/v1/recovery_email/status', signers } as const;
-      // A login's look-up without the hash: whether an e-mail has an account.
+      // Does the same email lookup as a login, without the password hash.
       const body = JSON.stringify({ email: filledEmail(Math.floor(Math.random() * bench.count(FEW))) });
       const lookUp = { ...load, method: 'POST', path: '/v1/account/status', body, signers: [] } as const;
       const polls = expectOk(await meter.during(() => generator.ask(poll)));

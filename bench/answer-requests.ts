@@ -1,6 +1,6 @@
-/** The programs of the benchmark answer their parent's requests, one after the other. */
+/** The IPC request loop of a benchmark worker process. */
 
-/** Answers each request with the result of `run`. An error is printed and ends the process. */
+/** Replies to each message from the parent with the result of `run`. On an error, prints it and exits. */
 export function answerRequests<Request>(run: (request: Request) => Promise<object>): void {
   process.on('message', (request: Request) => {
     run(request).then(
@@ -11,6 +11,6 @@ export function answerRequests<Request>(run: (request: Request) => Promise<objec
       },
     );
   });
-  // An open connection would keep this process alive after its parent has ended.
+  // Exit with the parent, because an open connection would keep this process alive.
   process.on('disconnect', () => process.exit(0));
 }

@@ -1,4 +1,4 @@
-/** Bare fastify routes: the framework's own limit, without our code. */
+/** Baseline worker: plain Fastify routes with constant responses, to measure the framework's maximum throughput. */
 
 import cluster from 'node:cluster';
 import { once } from 'node:events';
@@ -13,7 +13,7 @@ export interface BareRouteOptions {
 }
 
 const ANSWER = { email: 'somebody@example.org', verified: true, emailVerified: true, sessionVerified: true };
-/** As `info/collections` of the storage service. */
+/** Same shape as the storage service's `info/collections` response. */
 const COLLECTIONS = Object.fromEntries(COLLECTION_NAMES.map((name, index) => [name, 1_700_000_000.12 + index]));
 
 if (cluster.isPrimary) {

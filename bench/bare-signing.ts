@@ -1,4 +1,4 @@
-/** Two bare services of Node: as many webheads as cores that forward a request, and one keysigner that signs it. What is left is without our code. */
+/** Baseline worker for signing: one minimal proxy per core in place of the webheads, and one minimal signer. */
 
 import cluster from 'node:cluster';
 import { generateKeyPairSync, sign } from 'node:crypto';
@@ -22,7 +22,7 @@ if (cluster.isPrimary) {
   const { SIGNER } = process.env;
   const app = fastify();
   app.post(PATH, SIGNER === undefined ? signs() : forwardsTo(SIGNER));
-  // Else the signer would share its port with the others.
+  // Without `exclusive`, node:cluster would make the signer share its port with the proxies.
   const url = await app.listen({ host: '127.0.0.1', port: 0, exclusive: SIGNER === undefined });
   process.send?.(url);
 }

@@ -1,4 +1,4 @@
-/** A machine's own limits, without our code: RSA signatures and scrypt hashes, as fast as possible. */
+/** Baseline worker: measures the host's raw RSA signing and scrypt throughput. */
 
 import { generateKeyPairSync, randomBytes, scrypt, sign } from 'node:crypto';
 import { answerRequests } from './answer-requests.ts';
@@ -6,7 +6,7 @@ import { answerRequests } from './answer-requests.ts';
 export interface BareWork {
   readonly kind: 'rsa' | 'scrypt';
   readonly ms: number;
-  /** Hashes in flight; signatures are made one by one. */
+  /** Concurrent hashes. Signatures are always sequential. */
   readonly inFlight?: number;
 }
 

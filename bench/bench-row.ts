@@ -1,41 +1,41 @@
-/** A figure of the benchmark, with the limit that it is measured against in the same run. */
+/** The types of a benchmark (one row of the report), and the loop that compares it with its baseline. */
 
 import type { Workbench } from './workbench.ts';
 
 export interface BenchResult {
   readonly value: number;
   readonly unit: string;
-  /** What the machine reaches without our code, in the same unit, measured between the slices of the value. */
+  /** The baseline: the same measurement without our code, in the same unit and the same run. */
   readonly limit: number;
   readonly ratio: number;
-  /** Further figures, one a line. */
+  /** Additional measurements, one per output line. */
   readonly details?: readonly string[];
-  /** Processor time a request, in ms, by the process that took it. */
+  /** CPU time per request in ms, by process. */
   readonly processorMs?: Readonly<Record<string, number>>;
 }
 
 export interface BenchRow {
   readonly name: string;
-  /** What the ratio should reach, or, for `atMost`, stay below. */
+  /** The target for the ratio: a minimum, or a maximum if `atMost` is set. */
   readonly bar: number;
   readonly atMost?: boolean;
-  /** What this machine lacks to measure it; unset: it needs nothing. */
+  /** Lists the prerequisites that this host lacks. */
   missing?(): readonly string[];
   run(bench: Workbench): Promise<BenchResult>;
 }
 
 interface Slices {
-  /** Work per second of one bare slice. */
+  /** Takes one baseline measurement. */
   readonly bare: () => Promise<number>;
-  /** Work per second of one loaded slice. */
+  /** Takes one measurement of our code. */
   readonly load: () => Promise<number>;
-  /** In a brief run there is one. */
+  /** A brief run uses one round. */
   readonly rounds: number;
 }
 
 /**
- * Alternates slices of bare work and load, so that a machine whose speed drifts drifts for both. Each load is held against the mean of
- * the bare slices before and after it; the figures are medians over the rounds.
+ * Interleaves baseline and real measurements, so that drift in the host's speed affects both. Each measurement is
+ * compared with the mean of the baselines before and after it. Returns the medians over all rounds.
  */
 export async function alternate(
   bench: Workbench,

@@ -17,7 +17,7 @@ const READY = /^ready (\S+)(?: \S+)? in \d+ ms$/m;
 const STARTS = 3;
 const IDLE_MS = 5000;
 
-/** Sums of a process tree after one login, idle. */
+/** Memory of the idle process tree after one login. */
 export const boxMemory: BenchRow = {
   name: 'box.memory',
   bar: 440,
@@ -93,12 +93,12 @@ async function latencyOf(request: () => Promise<unknown>): Promise<number> {
 interface Box {
   readonly url: string;
   readonly pid: number;
-  /** From its start. */
+  /** Time from spawn to the ready line. */
   readonly readyMs: number;
   stop(): Promise<void>;
 }
 
-/** Resolves when it says that it is ready. */
+/** Runs `npm start` and waits for its ready line. */
 async function startBox(bench: Workbench): Promise<Box> {
   const startedAt = performance.now();
   const data = await mkdtemp(join(bench.folder, 'data-'));

@@ -1,4 +1,4 @@
-/** Fills an embedded store with accounts that have one session each, far faster than commands could: for measurements of large stores. */
+/** Bulk-loads a SQLite store with accounts and one session each, for benchmarks of large stores. */
 
 import { createHash, randomBytes } from 'node:crypto';
 import { sealHawkKey, storedTokenId } from '../app/accounts/sealing.ts';
@@ -6,7 +6,7 @@ import { deriveToken } from '../app/accounts/tokens.ts';
 import type { AccountRow, Tables } from '../app/storage/sql/schema.ts';
 import { insertInBulk } from './insert-in-bulk.ts';
 
-/** What signs requests of one filled session. */
+/** The Hawk credentials of a seeded session. */
 interface FilledSession {
   /** 64 hex characters; the Hawk id. */
   readonly id: string;
@@ -18,12 +18,12 @@ interface FillOptions {
   /** Path of the SQLite file, created when missing. No other process may write to it. */
   readonly file: string;
   readonly accounts: number;
-  /** Sessions that can be used, spread evenly over all; the others only fill. */
+  /** How many sessions get working credentials, spread evenly. The rest are filler. */
   readonly sessionsUsable: number;
   readonly progress: (text: string) => void;
 }
 
-/** Fills a new store: a million accounts in some twenty seconds. Nothing of it is durable before it ends. */
+/** Fills a new store, at about a million accounts in 20 s. The data is not durable until it returns. */
 export async function fillStore(options: FillOptions): Promise<readonly FilledSession[]> {
   const { file, accounts, sessionsUsable, progress } = options;
   const now = Date.now();
@@ -38,12 +38,12 @@ export async function fillStore(options: FillOptions): Promise<readonly FilledSe
   return usable;
 }
 
-/** The e-mail of an account that was filled in, by its number from 0. */
+/** Returns the email address of the seeded account with this zero-based index. */
 export function filledEmail(number: number): string {
   return `filled${number}@example.org`;
 }
 
-/** Keys are hashes: as spread over the indexes as random ones. */
+/** Hashed keys are distributed over the indexes like real, random ones. */
 function digest(kind: string, number: number): string {
   return createHash('sha256').update(`${kind} ${number}`).digest('hex');
 }
@@ -60,7 +60,7 @@ function accountRow(number: number, now: number): AccountRow {
     createdAt: now,
     verifierVersion: 2,
     authSalt: bytes,
-    // As long as real ones, and opened by no key.
+    // Realistic length, but not decryptable.
     sealedSecrets: `none.${bytes.repeat(4).slice(0, 248)}`,
     sealedEmailCode: `none.${bytes.repeat(2).slice(0, 88)}`,
     sealedUnlockCode: null,

@@ -1,4 +1,4 @@
-/** The load generator: a process of its own that keeps connections busy with signed requests, and reports what came back. */
+/** The benchmarks' load generator: a worker process that sends signed requests and reports throughput and latency. */
 
 import { randomBytes } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
@@ -12,22 +12,22 @@ export interface Load {
   readonly method: 'GET' | 'POST';
   readonly path: string;
   readonly body?: string | undefined;
-  /** Credentials that sign the requests, in turn. */
+  /** Hawk credentials, used round-robin. */
   readonly signers: readonly { readonly id: string; readonly key: string }[];
-  /** What is signed already, in place of signatures: each request takes the next. */
+  /** Pre-signed requests to use round-robin instead of `signers`. */
   readonly ready?: readonly ReadyRequest[] | undefined;
   readonly connections: number;
   readonly ms: number;
-  /** Requests a second, sent when they are due; unset: as many as are answered. */
+  /** Requests per second. If unset, each connection sends its next request as soon as it has a response. */
   readonly rate?: number | undefined;
-  /** Each connection sends one request, all at once, when every connection is open. */
+  /** Opens all connections, then sends a single request on each at the same time. */
   readonly once?: boolean | undefined;
 }
 
 export interface ReadyRequest {
-  /** Whole lines. */
+  /** Raw header lines, each ending in CRLF. */
   readonly headers: string;
-  /** @default those of the load */
+  /** @default the load's `path` */
   readonly path?: string;
   readonly body?: string;
 }
@@ -35,9 +35,9 @@ export interface ReadyRequest {
 export interface LoadReport {
   readonly perSecond: number;
   readonly answered: number;
-  /** Answers by status code; a 503 that does not say when to come again counts as `503 without retry-after`. */
+  /** Response counts by status code. A 503 that lacks Retry-After is counted as `503 without retry-after`. */
   readonly statuses: Readonly<Record<string, number>>;
-  /** ms, from when a request was due to its whole answer. */
+  /** Latency in ms, from a request's scheduled time to its complete response. */
   readonly p50: number;
   readonly p99: number;
 }
@@ -84,7 +84,7 @@ async function runLoad(load: Load): Promise<LoadReport> {
     const answers = answerReader(socket);
     for (let sent = 0; !(load.once === true && sent > 0); sent += 1) {
       const dueAt = nextDue();
-      // At least one request is sent, however short the time and busy the machine.
+      // Always send at least one request, even in a short run on a busy host.
       if (sent > 0 && dueAt >= endsAt) break;
       const wait = dueAt - performance.now();
       if (wait > 0) await new Promise((resolve) => setTimeout(resolve, wait));
@@ -114,7 +114,7 @@ function open(host: string, port: number): Promise<Socket> {
   });
 }
 
-/** Reads answers with a content length off a connection, one at a time. @returns their status codes */
+/** Returns a function that reads the next response, framed by Content-Length, and resolves to its status code. */
 function answerReader(socket: Socket): () => Promise<string> {
   let buffered = '';
   let waiting: { resolve: (status: string) => void; reject: (error: Error) => void } | undefined;
@@ -131,7 +131,7 @@ function answerReader(socket: Socket): () => Promise<string> {
     const status = head.slice(9, 12);
     resolve(status === '503' && !/^retry-after: \d+$/im.test(head) ? '503 without retry-after' : status);
   };
-  // Every answer that is measured is ASCII, so characters are bytes.
+  // With latin1, string lengths equal byte counts.
   socket.setEncoding('latin1').on('data', (text: string) => {
     buffered += text;
     take();

@@ -1,4 +1,4 @@
-/** Rows for a new embedded store, far faster than commands could make them. */
+/** Bulk-inserts rows into a new SQLite store, bypassing the much slower dbwriter commands. */
 
 import { DatabaseSync } from 'node:sqlite';
 import { openSqlite } from '../app/storage/sql/dialect/sqlite.ts';
@@ -14,10 +14,10 @@ interface BulkOptions {
   readonly progress: (text: string) => void;
 }
 
-/** Columns are named as the members of a row are, so a row says itself how it is inserted. */
+/** Inserts a row, using its field names as column names. */
 type Insert = (table: keyof Tables, row: object) => void;
 
-/** Makes the tables and has `rowsOf` insert what belongs to each number from 0. Nothing of it is durable before it ends. */
+/** Creates the tables and calls `rowsOf` for each index below `count`. The data is not durable until it returns. */
 export async function insertInBulk(
   { file, count, progress }: BulkOptions,
   rowsOf: (number: number, insert: Insert) => void,

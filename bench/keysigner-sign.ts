@@ -1,4 +1,7 @@
-/** `keysigner.sign`: one keysigner on one core, asked in full groups as by busy webheads, against bare RSA on that core. */
+/**
+ * The `keysigner.sign` benchmark: one keysigner on one core with full request batches, compared with raw RSA on that
+ * core.
+ */
 
 import { availableParallelism } from 'node:os';
 import { GROUP_LENGTH_MAX, GROUP_PATH } from '../app/keysigner/signature-group.ts';
@@ -16,7 +19,7 @@ const WARM_UP_MS = 2500;
 const CONNECTIONS = 8;
 const ROUNDS = 9;
 
-/** A group of requests, as a webhead makes it. A refused one would not go unseen: no keysigner signs faster than bare RSA. */
+/** A full batch, as a busy webhead sends it. Rejected requests would show up as a rate above raw RSA. */
 const GROUP = JSON.stringify({
   requests: Array.from({ length: GROUP_LENGTH_MAX }, () => ({
     path: '/v1/certificates',

@@ -1,4 +1,4 @@
-/** Rows over login: how many a machine serves, and how a flood of them slows down other requests. */
+/** Login benchmarks: throughput, CPU time, and the effect of a login flood on other requests. */
 
 import { availableParallelism } from 'node:os';
 import { deriveCredentials } from '../app/client/onepw.ts';
@@ -18,7 +18,7 @@ const CPU_SLICE_MS = 2000;
 const CPU_ROUNDS = 5;
 
 const FLOOD = 200;
-/** All of them are answered by then, or the row fails. */
+/** The benchmark fails unless every login gets a response within this time. */
 const FLOOD_MS_MAX = 30_000;
 const FLOOD_ROUNDS = 3;
 const CONNECTIONS = 10;
@@ -47,7 +47,7 @@ export const login: BenchRow = {
   },
 };
 
-/** The CPU time of a login in all services together, against that of one `crypto.scrypt` with the same parameters in a plain Node process. */
+/** CPU time per login across all services, compared with one `crypto.scrypt` call with the same parameters. */
 export const loginCpu: BenchRow = {
   name: 'login.cpu',
   bar: 0.85,
@@ -74,7 +74,7 @@ export const loginCpu: BenchRow = {
   },
 };
 
-/** The login of the first of them. */
+/** Builds a login request for the first signer. */
 async function loginOf(url: string, [signer]: readonly Signer[]) {
   const email = signer?.email ?? '';
   const { authPW } = await deriveCredentials(email, BENCH_PASSWORD);
@@ -82,7 +82,10 @@ async function loginOf(url: string, [signer]: readonly Signer[]) {
   return { url, method: 'POST', path: '/v1/account/login', body, signers: [] } as const;
 }
 
-/** How much slower the slowest polls are while 200 logins are offered at once; every login is answered, or refused in time. */
+/**
+ * The p99 of status polls during 200 simultaneous logins, compared with idle. Every login must succeed or get a timely
+ * 503.
+ */
 export const loginFlood: BenchRow = {
   name: 'login.flood',
   bar: 3,
@@ -104,7 +107,7 @@ export const loginFlood: BenchRow = {
         ms: bench.ms(ms),
         rate: POLLS_PER_SECOND,
       });
-    // Both generators and every route are warm, so that what is measured is the flood.
+    // Warm up both generators and both routes first.
     await flooder.ask({ ...logins, connections: 2 * CORES, ms: bench.ms(WARM_UP_MS) });
     await poll(WARM_UP_MS);
     const flood = bench.count(FLOOD);
@@ -126,8 +129,9 @@ export const loginFlood: BenchRow = {
   },
 };
 
-/** @throws when a login was neither served nor refused with Retry-After. */
+/** @throws unless every login succeeded or got a 503 with Retry-After. */
 function expectServedOrRefused(statuses: Readonly<Record<string, number>>, flood: number): void {
   const { 200: served = 0, 503: refused = 0 } = statuses;
-  if (served === 0 || served + refused !== flood) throw new Error(`logins were answered ${JSON.stringify(statuses)}`);
+  if (served === 0 || served + refused !== flood)
+    throw new Error(`unexpected login statuses: ${JSON.stringify(statuses)}`);
 }

@@ -1,22 +1,25 @@
-/** How late the event loop of a measured service is. */
+/** Queries the event loop delay of a service under test. */
 
 import type { ManagedProcess } from './processes.ts';
 
-/** What a service preloads to tell it: a file, from the project's folder. */
+/** The module that a service must preload to report its delay, relative to the project root. */
 export const LOOP_DELAY = './bench/loop-delay.ts';
 
-/** ms */
+/** All values are in ms. */
 export interface LoopDelay {
   readonly p99: number;
   readonly longest: number;
-  /** The most CPU time between two runs of a timer, which other programs on the host do not inflate; 0 unless asked for. */
+  /** The longest CPU time between two timer ticks, which other processes cannot inflate. It is 0 without `withCpu`. */
   readonly longestCpu: number;
 }
 
-/** Asks a service for its delay since the last question. @param withCpu measures `longestCpu` until the next question */
+/**
+ * Returns a service's event loop delay since the previous call.
+ * @param withCpu also measures `longestCpu` until the next call
+ */
 export function loopDelayOf({ child }: ManagedProcess, { withCpu = false } = {}): Promise<LoopDelay> {
   return new Promise((resolve) => {
-    // Services also tell when they listen, which waits here for its first reader.
+    // Skip other IPC messages, such as a buffered `listening` message.
     const take = (message: unknown) => {
       if (!(message instanceof Object && 'longest' in message)) return;
       child.off('message', take);

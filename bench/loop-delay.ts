@@ -1,4 +1,4 @@
-/** Loaded into a server before its own program: reports by how much its event loop is late. */
+/** Preloaded into a service to report its event loop delay over IPC. */
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
@@ -9,7 +9,7 @@ const RESOLUTION_MS = 1;
 if (isMainThread) {
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   delay.enable();
-  // The histogram holds whole pauses between two looks, its own resolution with them.
+  // The histogram records whole sampling intervals, so subtract the resolution.
   const ms = (nanoseconds: number) => Math.max(0, nanoseconds / 1e6 - RESOLUTION_MS);
   let cpuTimer: NodeJS.Timeout | undefined;
   let longestCpu = 0;

@@ -1,4 +1,4 @@
-/** `npm run bench`: prints rows, each with the limit that was measured in the same run. */
+/** Entry point of `npm run bench`. Prints one row per benchmark, with the baseline measured in the same run. */
 
 import { writeFile } from 'node:fs/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -25,23 +25,23 @@ const {
   layers,
   brief: isBrief,
 } = new Command('npm run bench --')
-  .description('Measures the service against limits of this machine, one row at a time. Close whatever else is busy.')
-  .option('--json <file>', 'write the rows there as well')
-  .option('--row <names...>', `only these of: ${NAMES.join(', ')}`, nameOfRow)
+  .description('Runs each benchmark (row) and compares it with a baseline on this host. Close other programs first.')
+  .option('--json <file>', 'also write the results to this file')
+  .option('--row <names...>', `run only these rows: ${NAMES.join(', ')}`, nameOfRow)
   .addOption(
-    new Option('--layers <routes...>', 'instead of rows: the CPU time of each layer of these routes')
+    new Option('--layers <routes...>', 'measure the CPU time of each layer of these routes instead')
       .choices(Object.keys(ROUTE_LAYERS))
       .conflicts(['row', 'json']),
   )
-  .option('--brief', 'run each row for a moment: it shows whether the row works, and its figure is not judged', false)
-  .addHelpText('after', '\nThe exit code is 1 when a row could not be measured; a bar that is missed is a result.')
+  .option('--brief', 'smoke test: run each row briefly, without checking its target', false)
+  .addHelpText('after', '\nExits with 1 if a row could not be measured. A missed target does not affect the exit code.')
   .parse()
   .opts<Options>();
 
 const interruption = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.on(signal, () => {
-    // A second signal ends at once: child processes end when their connection to this one closes.
+    // A second signal exits immediately. Child processes exit when their IPC channel closes.
     if (interruption.signal.aborted) process.exit(1);
     interruption.abort();
   });
@@ -66,10 +66,10 @@ const measured: MeasuredRow[] = [];
 for (const row of ROWS.filter(({ name }) => wanted.includes(name))) {
   const lacks = row.missing?.() ?? [];
   if (lacks.length > 0) {
-    console.log(`${row.name.padEnd(NAME_WIDTH)} NOT MEASURED: this machine lacks ${lacks.join('; ')}`);
+    console.log(`${row.name.padEnd(NAME_WIDTH)} NOT MEASURED: this host lacks ${lacks.join('; ')}`);
     continue;
   }
-  progress(`${row.name}: begins`);
+  progress(`${row.name}: starting`);
   const options = { isBrief, progress: (text: string) => progress(`${row.name}: ${text}`) };
   const result = await measureRow(row, { ...options, signal, common });
   progress('');
@@ -82,7 +82,7 @@ await common?.close();
 const failed = measured.filter(({ error }) => error !== undefined).map(({ name }) => name);
 if (failed.length > 0) console.error(`failed: ${failed.join(', ')}`);
 if (interruption.signal.aborted) console.error('interrupted');
-// A row that was given up may still be waiting for something.
+// Exit explicitly, because an aborted benchmark may still have open handles.
 process.exit(failed.length > 0 || interruption.signal.aborted ? 1 : 0);
 
 function nameOfRow(name: string, before: readonly string[] = []): readonly string[] {

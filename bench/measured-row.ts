@@ -1,25 +1,25 @@
-/** A row that was run, as `--json` has it, and as a terminal shows it. */
+/** Runs one benchmark and formats its result for `--json` and for the terminal. */
 
 import { explain } from '../app/operator/explain.ts';
 import type { BenchResult, BenchRow } from './bench-row.ts';
 import { onWorkbench, type WorkbenchOptions } from './workbench.ts';
 
-/** Processes that take less time a request are not listed. */
+/** Processes with less CPU time per request are not listed. */
 const PROCESSOR_MS_MIN = 0.005;
 
 export interface MeasuredRow {
   readonly name: string;
-  /** Of a row that failed, all figures are `null`. */
+  /** All measurements are `null` if the benchmark failed. */
   readonly value: number | null;
   readonly unit: string | null;
   readonly limit: number | null;
   readonly ratio: number | null;
   readonly bar: number;
-  /** `null` in a brief run, which judges nothing. */
+  /** `null` in a brief run, which does not check targets. */
   readonly pass: boolean | null;
   readonly details: readonly string[];
   readonly processorMs?: BenchResult['processorMs'];
-  /** Why there is no figure. */
+  /** Why the benchmark failed. */
   readonly error?: string;
 }
 
@@ -37,7 +37,7 @@ export async function measureRow(row: BenchRow, options: WorkbenchOptions): Prom
   }
 }
 
-/** Says a row in a line, and what else was seen below it. */
+/** Formats a result as one line, followed by its details. */
 export function linesOf({ atMost = false }: BenchRow, measured: MeasuredRow, nameWidth: number): readonly string[] {
   const { value, unit, limit, ratio, bar, pass, details, processorMs = {}, error } = measured;
   const name = measured.name.padEnd(nameWidth);
@@ -46,16 +46,16 @@ export function linesOf({ atMost = false }: BenchRow, measured: MeasuredRow, nam
     name,
     value?.toFixed(1).padStart(9),
     unit?.padEnd(15),
-    `limit ${limit?.toFixed(1)}`.padEnd(15),
+    `baseline ${limit?.toFixed(1)}`.padEnd(18),
     `ratio ${ratio?.toFixed(2)}`,
   ];
-  const judgement = pass === null ? 'not judged' : pass ? 'pass' : 'MISSED';
+  const judgement = pass === null ? 'not checked' : pass ? 'pass' : 'MISSED';
   const processes = Object.entries(processorMs)
     .filter(([, ms]) => ms >= PROCESSOR_MS_MIN)
     .map(([process, ms]) => `${process} ${ms.toFixed(2)} ms`);
   return [
-    `${columns.join(' ')}  bar ${atMost ? '<=' : '>='} ${bar}  ${judgement}`,
+    `${columns.join(' ')}  target ${atMost ? '<=' : '>='} ${bar}  ${judgement}`,
     ...details.map((line) => `  ${line}`),
-    ...(processes.length === 0 ? [] : [`  processor time a request: ${processes.join(', ')}`]),
+    ...(processes.length === 0 ? [] : [`  CPU time per request: ${processes.join(', ')}`]),
   ];
 }

@@ -1,9 +1,9 @@
-/** The memory that processes take. */
+/** Measures the memory use of a process tree. */
 
 import { readFile } from 'node:fs/promises';
 import { processesBelow } from '../test/support/processes.ts';
 
-/** Of a process and all below it: each page counted once, shared ones by share. MB */
+/** Returns the total proportional set size (PSS) of a process and its descendants, in MB. */
 export async function memoryOfTree(pid: number): Promise<number> {
   const pids = [pid, ...(await processesBelow(pid)).map((one) => one.pid)];
   const sizes = await Promise.all(

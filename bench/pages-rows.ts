@@ -1,4 +1,4 @@
-/** Rows over the page on which people sign in, as a browser that was never here gets it. */
+/** Benchmarks of the sign-in page in a browser with an empty cache. */
 
 import { existsSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
@@ -10,7 +10,7 @@ import type { Workbench } from './workbench.ts';
 const ROUNDS = 15;
 const missing = () => (existsSync(EXECUTABLE) ? [] : [`a browser: ${EXECUTABLE}`]);
 
-/** The page and all that it loads, packed, with the headers of each answer. */
+/** The compressed transfer size of the page and its resources, including response headers. */
 export const pagesSize: BenchRow = {
   name: 'pages.size',
   bar: 60,
@@ -24,7 +24,7 @@ export const pagesSize: BenchRow = {
   },
 };
 
-/** From the first byte of the page until its script has run, and the first field has the keyboard. */
+/** The time from the first byte until the page's script has run and the first field has focus. */
 export const pagesReady: BenchRow = {
   name: 'pages.ready',
   bar: 150,
@@ -38,7 +38,7 @@ export const pagesReady: BenchRow = {
   },
 };
 
-/** Opens the page so many times, each in a profile without a cache. @returns what is seen each time */
+/** Opens the page `rounds` times, each in a fresh browser context. @returns each round's measurement */
 async function openAnew<Seen>(
   bench: Workbench,
   { rounds, open }: { readonly rounds: number; readonly open: (page: Page, url: string) => Promise<Seen> },
@@ -55,7 +55,7 @@ async function openAnew<Seen>(
 }
 
 async function openBrowser(bench: Workbench): Promise<Browser> {
-  // A signal ends the row, and thereby the browser.
+  // The benchmark handles signals itself and closes the browser.
   const browser = await startBrowser({ handleSIGINT: false, handleSIGTERM: false, handleSIGHUP: false });
   bench.atEnd(() => browser.close());
   return browser;
@@ -69,15 +69,15 @@ async function sizesOf(page: Page, url: string): Promise<readonly { path: string
     sizes.push(sized.then((size) => ({ path: pathname, bytes: size.responseHeadersSize + size.responseBodySize })));
   });
   await page.goto(url, { waitUntil: 'networkidle' });
-  // What is shown twice is loaded once.
+  // A resource that is used twice is transferred only once.
   return (await Promise.all(sizes)).filter(({ bytes }) => bytes > 0);
 }
 
 async function readyMsOf(page: Page, url: string): Promise<number> {
   await page.goto(url);
   if (!(await page.locator('#sign-in [name=email]').evaluate((field) => field === document.activeElement)))
-    throw new Error('the first field does not have the keyboard');
-  // Scripts of modules run before this event.
+    throw new Error('the first field does not have focus');
+  // Module scripts run before DOMContentLoaded.
   return page.evaluate(() => {
     const [opened] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[];
     return opened === undefined ? Number.NaN : opened.domContentLoadedEventStart - opened.responseStart;

@@ -1,4 +1,4 @@
-/** The child processes of a benchmark row. The row ends them all; a child that exits early fails the row, with the end of its output. */
+/** Manages a benchmark's child processes. They are killed when it finishes, and an early exit fails it. */
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,26 +8,26 @@ import { processesBelow } from '../test/support/processes.ts';
 import type { Workbench } from './workbench.ts';
 
 const OUTPUT_TAIL_BYTES_MAX = 2000;
-/** Makes our programs start faster. Commands that are measured as users run them do not get it. */
+/** Speeds up the start of our programs. Not used when a command's own startup is being measured. */
 export const COMPILE_CACHE = { NODE_COMPILE_CACHE: join(process.cwd(), '.cache/node') };
 
 export interface ManagedProcess {
   readonly pid: number;
   readonly child: ChildProcess;
-  /** The end of what it printed, to be put behind a sentence. */
+  /** The last output of the process, formatted for appending to an error message. */
   outputTail(): string;
-  /** Ends it before the row does. */
+  /** Kills the process early, without failing the benchmark. */
   end(): Promise<void>;
 }
 
 /**
- * Starts a process that is to run for as long as the row does.
- * @param start gets the open file that takes what the process prints: to read along would take time from what is measured.
+ * Starts a process that must run until the benchmark finishes.
+ * @param start receives a file descriptor for the output. Reading a pipe would take CPU time from the measurement.
  */
 export function manageProcess(bench: Workbench, name: string, start: (output: number) => ChildProcess): ManagedProcess {
   const managed = startProcess(bench, start);
   const fail = (code: number | null, signal: string | null) =>
-    bench.fail(new Error(`${name} ended with ${signal ?? code}${managed.outputTail()}`));
+    bench.fail(new Error(`${name} exited with ${signal ?? code}${managed.outputTail()}`));
   managed.child.once('exit', fail);
   const end = async () => {
     managed.child.off('exit', fail);
@@ -36,7 +36,11 @@ export function manageProcess(bench: Workbench, name: string, start: (output: nu
   return { ...managed, end };
 }
 
-/** Runs a command to its end. @returns ms from its start to its end @throws Error with its last words, when it fails. */
+/**
+ * Runs a command to completion.
+ * @returns its duration in ms
+ * @throws Error with the end of its stderr if it fails.
+ */
 export async function timeCommand(
   bench: Workbench,
   [command = '', ...parameters]: readonly string[],
@@ -48,11 +52,11 @@ export async function timeCommand(
   );
   const [code, signal] = await once(child, 'exit');
   const ms = performance.now() - startedAt;
-  if (code !== 0) throw new Error(`${[command, ...parameters].join(' ')} ended with ${signal ?? code}${outputTail()}`);
+  if (code !== 0) throw new Error(`${[command, ...parameters].join(' ')} exited with ${signal ?? code}${outputTail()}`);
   return ms;
 }
 
-/** Has a process, with all its threads, run on one core alone. */
+/** Pins all threads of a process to one core. */
 export function bindToCore({ pid }: ManagedProcess, core: number): void {
   const { status, stderr, error } = spawnSync('taskset', ['-a', '-c', '-p', String(core), String(pid)]);
   if (status !== 0) throw new Error(`taskset (Debian: util-linux) failed: ${error?.message ?? stderr}`);
@@ -70,10 +74,10 @@ function startProcess(bench: Workbench, start: (output: number) => ChildProcess)
   return { child, pid: child.pid ?? 0, outputTail: () => tailOf(output), end };
 }
 
-/** Kills a process and all below it at once: nothing of theirs is needed any more. */
+/** Kills a process and its descendants with SIGKILL. */
 async function endTree(child: ChildProcess): Promise<void> {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
-  // A signal to all of us may end it while we look.
+  // Listen first: a signal to the process group may kill the child while its descendants are being listed.
   const ended = once(child, 'exit');
   const below = await processesBelow(child.pid);
   child.kill('SIGKILL');

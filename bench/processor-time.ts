@@ -1,20 +1,23 @@
-/** The processor time that services take for a request: it decides how many machines are needed, and does not depend on what else runs. */
+/**
+ * Measures services' CPU time per request, which determines instance counts and is independent of other load on the
+ * host.
+ */
 
 import { readFile } from 'node:fs/promises';
 import { processesBelow } from '../test/support/processes.ts';
 import type { Services } from './services.ts';
 
-/** Linux counts processor time for `/proc` in hundredths of a second. */
+/** `/proc` reports CPU time in ticks of 10 ms. */
 const TICK_MS = 10;
-/** Where utime and stime stand after a process's name, which may hold anything. */
+/** Indexes of utime and stime in `/proc/PID/stat`, counted after the process name, which can contain spaces. */
 const UTIME = 11;
 const STIME = 12;
 const STRETCHER = /\bstretcher\.js\b/;
 
 export interface ProcessorMeter {
-  /** Counts what is taken, and answered, under a load. */
+  /** Runs a load, and accumulates its CPU time and response count. */
   during<Report extends { readonly answered: number }>(load: () => Promise<Report>): Promise<Report>;
-  /** ms a request by role, over all loads; passwords are stretched by a process that counts by itself. */
+  /** CPU ms per request by role, over all loads. The password hashing process is listed separately as `stretcher`. */
   perRequest(): Readonly<Record<string, number>>;
 }
 
@@ -34,7 +37,7 @@ export function meterProcessors(services: Services): ProcessorMeter {
   };
 }
 
-/** ms since each began, with all below it. */
+/** Returns each role's total CPU time in ms, including its child processes. */
 async function timesOf({ roles, process }: Services): Promise<ReadonlyMap<string, number>> {
   const times = new Map<string, number>();
   for (const role of roles) {
@@ -47,7 +50,7 @@ async function timesOf({ roles, process }: Services): Promise<ReadonlyMap<string
   return times;
 }
 
-/** ms of CPU time since a process began. */
+/** Returns the total CPU time of a process in ms. */
 export async function cpuTimeOf(pid: number): Promise<number> {
   const stat = await readFile(`/proc/${pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

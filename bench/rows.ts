@@ -1,4 +1,4 @@
-/** All rows of the benchmark, in their order. */
+/** All benchmarks, in execution order. */
 
 import { accountsGrowth } from './accounts-growth.ts';
 import type { BenchRow } from './bench-row.ts';
@@ -25,7 +25,7 @@ import {
   verifyVsLibrary,
 } from './token/rows.ts';
 
-/** Rows that need a ring. They run last: the ring keeps running until the end, and would slow down other rows. */
+/** Benchmarks that need Cassandra. They run last, because the cluster keeps running and would slow down the others. */
 export const RING_ROWS: readonly BenchRow[] = [ringReady, cassandraStatusPoll, cassandraCreate];
 
 export const ROWS: readonly BenchRow[] = [

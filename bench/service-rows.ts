@@ -1,4 +1,4 @@
-/** Rows over the accounts service whole: signing certificates and access tokens, and polling. */
+/** End-to-end benchmarks of the accounts API: certificates, access tokens and status polls. */
 
 import { availableParallelism } from 'node:os';
 import { SYNC_SCOPE } from '../app/oauth/scopes.ts';
@@ -20,7 +20,7 @@ export const SIGN_BODY = JSON.stringify({
   publicKey: { algorithm: 'RS', n: '1'.repeat(617), e: '65537' },
   duration: 3_600_000,
 });
-/** As Firefox asks for its tokens. */
+/** The same token request that Firefox sends. */
 const TOKEN_BODY = JSON.stringify({
   grant_type: 'fxa-credentials',
   client_id: '5882386c6d801776',
@@ -48,7 +48,7 @@ export const oauthToken: BenchRow = {
 
 const startBareWorkOnAllCores = (bench: Workbench) => Array.from({ length: CORES }, () => startBareWork(bench));
 
-/** What sessions ask to be signed, against bare RSA signatures, both on all cores. */
+/** Compares a signing route with raw RSA signing, both on all cores. */
 async function againstSignatures(
   bench: Workbench,
   asked: { readonly path: string; readonly body: string },
@@ -70,7 +70,7 @@ async function againstSignatures(
   return { ...figures, processorMs: meter.perRequest() };
 }
 
-/** Certificates against two bare services that do as much without accounts, proofs and limits: the most that two services of Node reach. */
+/** Compares certificate signing with two minimal Node services that have no accounts, authentication or rate limits. */
 export const signVsServices: BenchRow = {
   name: 'sign.vs-services',
   bar: 0.8,
@@ -92,7 +92,7 @@ export const statusPoll: BenchRow = {
   },
 };
 
-/** What sessions ask, against the same requests to a service without our code. */
+/** Compares an authenticated route with the same requests to a baseline server. */
 async function againstService(
   bench: Workbench,
   { bareUrl, ...asked }: Pick<Load, 'method' | 'path' | 'body'> & { readonly bareUrl: string },

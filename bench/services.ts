@@ -1,4 +1,4 @@
-/** Services under measurement: roles of the box, each a process of the release, with the settings that `npm start` gives them. */
+/** Starts services for a benchmark from the release bundle, with the settings of `npm start`. */
 
 import { get } from 'node:http';
 import { join } from 'node:path';
@@ -18,44 +18,46 @@ const ROOT = process.cwd();
 const READY_MS_MAX = 60_000;
 const ASK_EVERY_MS = 50;
 const ASK_MS_MAX = 5000;
-/** All that accounts need. */
+/** The roles that the accounts API needs. */
 const ACCOUNT_ROLES: readonly Role['name'][] = ['mail-sink', 'keysigner', 'dbwriter', 'webhead'];
 
 interface ServicesOptions {
-  /** @default all but the token server */
+  /** @default ACCOUNT_ROLES */
   readonly roles?: readonly Role['name'][];
-  /** The data folder, which may hold a store already. @default the row's */
+  /** The data folder, which may already contain a store. @default the benchmark's temporary directory */
   readonly folder?: string;
-  /** Further options of `npm start`. */
+  /** Additional options for `npm start`. */
   readonly parameters?: readonly string[];
-  /** Settings that a row compares; all others are the box's. */
+  /** Overrides for the box's settings. */
   readonly changes?: Readonly<Record<string, string>>;
-  /** The store; unset: the embedded one is. */
+  /** The Cassandra cluster to use. @default SQLite */
   readonly ring?: RingAccess;
-  /** The only one that they run on; unset: all. */
+  /** Pins the services to this core. @default all cores */
   readonly core?: number | undefined;
-  /** Loaded into each before its own program: a file, from the project's folder. */
+  /** A module to preload into each service, relative to the project root. */
   readonly preload?: string;
 }
 
 export interface Services {
-  /** Where a role is reached. */
+  /** Returns a role's base URL. */
   url(role: Role['name']): string;
   process(role: Role['name']): ManagedProcess;
   readonly roles: readonly Role['name'][];
-  /** References to what they share. */
+  /** References to the services' shared secrets. */
   readonly secrets: DataFolder['secrets'];
 }
 
-/** Creates a data folder with its secrets, before a store is put there: a box does not start with data but no secrets. */
+/**
+ * Creates a data folder and its secrets. Call it before seeding, because a box with data but no secrets does not start.
+ */
 export async function createDataFolder(folder: string): Promise<void> {
   (await openDataFolder(folder)).release();
 }
 
-/** Starts roles of a planned box, and waits until all serve. @throws Error when one does not in time. */
+/** Starts the roles and waits until all are healthy. @throws Error on timeout. */
 export async function startServices(bench: Workbench, options: ServicesOptions = {}): Promise<Services> {
   const { roles = ACCOUNT_ROLES, folder = bench.folder, parameters = [], changes, ring, core, preload } = options;
-  // Else webheads are as many as cores, each with its time to begin.
+  // A brief run starts one webhead instead of one per core, to save startup time.
   const brief = bench.isBrief ? ['--processes', '1'] : [];
   const config = readBox({ parameters: ['--data', folder, ...brief, ...parameters], environment: {} });
   const data = await openDataFolder(folder);
@@ -72,7 +74,7 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
   await secureStorageNode(data, storageNodeOf(config, ports.syncstorage));
   const release = buildRelease({ root: ROOT, releases: join(ROOT, 'dist') }).folder;
   const plan = planBox(config, { ports, data, release, ring });
-  // What they leave in there goes with the row.
+  // The services' temporary files are deleted with the benchmark's directory.
   const own = { TMPDIR: bench.folder, ...COMPILE_CACHE };
   const started = plan.roles
     .filter(({ name }) => roles.includes(name))
@@ -103,7 +105,7 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
 async function serving({ name, heartbeatUrl, kept }: Role & { readonly kept: ManagedProcess }): Promise<void> {
   const deadline = Date.now() + READY_MS_MAX;
   while (!(await isServing(heartbeatUrl))) {
-    if (Date.now() > deadline) throw new Error(`${name} does not serve${kept.outputTail()}`);
+    if (Date.now() > deadline) throw new Error(`${name} did not become healthy${kept.outputTail()}`);
     await wait(ASK_EVERY_MS);
   }
 }

@@ -1,4 +1,4 @@
-/** Accounts for a benchmark, made through the API, with the credentials of their sessions. */
+/** Creates benchmark accounts through the API and returns their sessions' Hawk credentials. */
 
 import { randomUUID } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -8,7 +8,7 @@ import { deriveTokenKeys } from '../app/client/onepw.ts';
 import { startServices } from './services.ts';
 import type { Workbench } from './workbench.ts';
 
-/** Enough accounts that no one's rate limit is reached. */
+/** Enough accounts to stay below the per-account rate limits. */
 const MANY = 40;
 const SIGNERS_AT_ONCE = 4;
 const TRIES_MAX = 10;
@@ -22,13 +22,13 @@ export interface Signer {
   readonly key: string;
 }
 
-/** For rows that keep services busy. */
+/** Creates enough accounts for a throughput benchmark. */
 export async function makeManySigners(bench: Workbench): Promise<readonly Signer[]> {
   const services = await bench.shared(startServices);
   return makeSigners(services.url('webhead'), bench.count(MANY));
 }
 
-/** Makes verified accounts, a few at once. */
+/** Creates verified accounts, a few at a time. */
 export async function makeSigners(url: string, count: number): Promise<readonly Signer[]> {
   const client = createAccountsClient({ url });
   const signers: Signer[] = [];
@@ -45,7 +45,7 @@ async function makeSigner(client: AccountsClient, triesMax: number): Promise<Sig
     const { sessionToken } = await client.createAccount({ email, password: BENCH_PASSWORD, preVerified: true });
     return signerOf({ email, sessionToken });
   } catch (error) {
-    // A cold service on a busy machine refuses work that it has no time for.
+    // A cold service on a busy host sheds load with a 503, so retry.
     if (triesMax === 1 || !(error instanceof AccountsError && error.is('SERVICE_UNAVAILABLE'))) throw error;
     await wait(TRY_AGAIN_MS);
     return makeSigner(client, triesMax - 1);

@@ -1,4 +1,6 @@
-/** Rows over synthesizing all environments: as an operator runs it, and the app alone. Each is a whole process, from its start to its end. */
+/**
+ * Benchmarks of synthesizing all environments, through the CDK CLI and with the app alone. Each times a whole process.
+ */
 
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
@@ -8,15 +10,12 @@ import { timeCommand } from './processes.ts';
 import type { Workbench } from './workbench.ts';
 
 const ROUNDS = 7;
-/** The app's bundle, which the command of `cdk.json` writes. */
+/** The app bundle that the command in `cdk.json` builds. */
 const BUNDLE = '.build/idp.cjs';
-/** As that command has it, for the bundle and for what it is held against. */
+/** The compile cache that `cdk.json` uses. It applies to both the bundle and the baseline. */
 const COMPILE_CACHE = { NODE_COMPILE_CACHE: '.build/compile-cache' };
 const WITHOUT_VALIDATION = { CDK_VALIDATION: 'false' };
-/**
- * What the library itself costs before an app does anything. `require('aws-cdk-lib')` alone would be the start of Node: this version
- * of it loads each part when it is first used, so all that it exports is asked for.
- */
+/** The baseline: loading aws-cdk-lib. The library loads its modules lazily, so every export is accessed. */
 const LIBRARY = "Object.values(require('aws-cdk-lib'))";
 
 export const synthCold: BenchRow = againstCommandLine('synth.cold', 2.2, WITHOUT_VALIDATION);
@@ -35,7 +34,7 @@ export const synthApp: BenchRow = {
       CDK_CONTEXT_JSON: JSON.stringify(context),
       CDK_OUTDIR: assembly,
     };
-    // Writes the bundle, builds the release, and fills the cache of compiled code.
+    // Builds the bundle and the release, and warms the compile cache.
     if (!bench.isBrief || !existsSync(BUNDLE)) await synthesize(bench, WITHOUT_VALIDATION);
     const figures = await alternate(bench, {
       rounds: ROUNDS,
@@ -49,7 +48,7 @@ export const synthApp: BenchRow = {
   },
 };
 
-/** `npm run synth` held against `npx cdk --version`: both start npm. */
+/** Compares `npm run synth` with `npx cdk --version`. Both include npm's startup. */
 function againstCommandLine(name: string, bar: number, environment: Readonly<Record<string, string>>): BenchRow {
   return {
     name,
@@ -57,14 +56,14 @@ function againstCommandLine(name: string, bar: number, environment: Readonly<Rec
     atMost: true,
     run: async (bench) => {
       if (bench.isBrief) return bench.shared(synthesizeBriefly);
-      // The first run of a checkout builds the release as well.
+      // Warm up, because the first run in a checkout also builds the release.
       await synthesize(bench, environment);
       return timeSynth(bench, environment);
     },
   };
 }
 
-/** Whether the rules hold is other tests' to see, and takes twice the time: without them, both rows are one. */
+/** Brief runs skip validation, which doubles the time and is tested elsewhere, so both benchmarks share one run. */
 const synthesizeBriefly = (bench: Workbench) => timeSynth(bench, WITHOUT_VALIDATION);
 
 async function timeSynth(bench: Workbench, environment: Readonly<Record<string, string>>): Promise<BenchResult> {
@@ -76,7 +75,7 @@ async function timeSynth(bench: Workbench, environment: Readonly<Record<string, 
   return { ...figures, unit: 'ms' };
 }
 
-/** @returns how many ms it took */
+/** @returns the duration in ms */
 function synthesize(bench: Workbench, environment: Readonly<Record<string, string>>): Promise<number> {
   const command = ['npm', 'run', '--silent', 'synth', '--', '--output', join(bench.folder, 'cdk.out')];
   return timeCommand(bench, command, environment);

@@ -1,60 +1,60 @@
-/** The resources of a benchmark row. All that the row starts is stopped with it, also when the row fails. */
+/** The context of a running benchmark. It owns the benchmark's resources and releases them on success or failure. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** Longer than any row takes, also one that fetches Cassandra and starts a ring. */
+/** Longer than any benchmark, including one that downloads and starts Cassandra. */
 const ROW_MS_MAX = 1_200_000;
-/** In a brief run: enough for a request, and for a rate of them. */
+/** The measurement time in a brief run: just enough to compute a rate. */
 const BRIEF_MS = 50;
 const BRIEF_COUNT = 4;
 
 export interface Workbench {
-  /** The row's own, for all that it writes. */
+  /** The benchmark's temporary directory. */
   readonly folder: string;
-  /** The run only shows whether the row works: its figure means nothing. */
+  /** True in a smoke test, whose measurements are meaningless. */
   readonly isBrief: boolean;
   progress(text: string): void;
-  /** How long a slice of so many ms takes in this run. */
+  /** Returns the duration, capped in a brief run. */
   ms(whole: number): number;
-  /** How many accounts, users or files are made in this run. */
+  /** Returns the count of accounts, users or files, capped in a brief run. */
   count(whole: number): number;
   rounds(whole: number): number;
   /**
-   * Starts something that several rows use, once for each `make` function. In a brief run it stays for the rows that
-   * follow, since starting takes longer than using it; else each row has its own, so that rows do not load each other's.
+   * Creates a resource once per `make` function. In a brief run, later benchmarks reuse it to save startup time. In a
+   * full run, each benchmark gets its own so that they do not interfere.
    */
   shared<Thing>(make: (bench: Workbench) => Thing): Thing;
-  /** Has something closed when the row ends, the last one first; at once, when it has ended. */
+  /** Registers a cleanup. Cleanups run in reverse order, or immediately if the benchmark has already finished. */
   atEnd(close: () => unknown): void;
-  /** Ends the row, whatever it is waiting for. */
+  /** Fails the benchmark immediately. */
   fail(error: Error): void;
 }
 
 export interface WorkbenchOptions {
   readonly isBrief: boolean;
   readonly progress: (text: string) => void;
-  /** Ends the row before its time. */
+  /** Aborts the benchmark. */
   readonly signal: AbortSignal;
-  /** Has what rows share; unset: they share nothing. */
+  /** Owns the resources that benchmarks share. If unset, nothing is shared. */
   readonly common?: OpenWorkbench | undefined;
 }
 
 interface OpenWorkbench {
   readonly bench: Workbench;
-  /** Rejects when something that was begun here fails. */
+  /** Rejects when one of the workbench's resources fails. */
   readonly failed: Promise<never>;
   close(): Promise<void>;
 }
 
-/** Runs a row, and resolves or rejects when nothing is left of it. */
+/** Runs a benchmark, and settles after its resources are released. */
 export async function onWorkbench<Result>(
   options: WorkbenchOptions,
   run: (bench: Workbench) => Promise<Result>,
 ): Promise<Result> {
   const { bench, failed, close } = await openWorkbench(options);
-  const timer = setTimeout(() => bench.fail(new Error(`did not end in ${ROW_MS_MAX / 60_000} minutes`)), ROW_MS_MAX);
+  const timer = setTimeout(() => bench.fail(new Error(`timed out after ${ROW_MS_MAX / 60_000} minutes`)), ROW_MS_MAX);
   try {
     return await Promise.race([run(bench), failed, ...(options.common === undefined ? [] : [options.common.failed])]);
   } finally {
@@ -63,14 +63,14 @@ export async function onWorkbench<Result>(
   }
 }
 
-/** Opens one that stays until it is closed. */
+/** Opens a workbench that the caller must close. */
 export async function openWorkbench({ isBrief, progress, signal, common }: WorkbenchOptions): Promise<OpenWorkbench> {
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-bench-'));
   const closers: (() => unknown)[] = [];
   const things = new Map<unknown, unknown>();
   let isOver = false;
   const { promise: failed, reject: fail } = Promise.withResolvers<never>();
-  // It may fail while nobody waits for it.
+  // Avoid an unhandled rejection while nothing awaits the promise.
   failed.catch(() => undefined);
   const interrupt = () => fail(new Error('interrupted'));
   signal.addEventListener('abort', interrupt);

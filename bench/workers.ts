@@ -1,4 +1,4 @@
-/** The worker processes of a row: load generators, and measurements of the machine's own limits. */
+/** Starts a benchmark's worker processes: load generators and baseline workers. */
 
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
@@ -25,9 +25,9 @@ interface Rate {
 }
 
 interface WorkerOptions {
-  /** The only one that it runs on. */
+  /** Pins the worker to this core. */
   readonly core?: number | undefined;
-  /** Of libuv, for work that runs on them. */
+  /** The size of the libuv thread pool. */
   readonly threads?: number;
 }
 
@@ -46,7 +46,7 @@ function startWorker<Request extends object, Report>(
   if (core !== undefined) bindToCore(worker, core);
   return {
     pid: worker.pid,
-    // Never answered by a process that ends: that ends the row.
+    // Never settles if the worker exits, but that exit fails the benchmark.
     ask: (request) =>
       new Promise((resolve) => {
         worker.child.once('message', (report) => resolve(report as Report));
@@ -59,12 +59,12 @@ export const startGenerator = (bench: Workbench, core?: number) =>
   startWorker<Load, LoadReport>(bench, 'generator.ts', { core });
 export const startBareWork = (bench: Workbench, options?: WorkerOptions) =>
   startWorker<BareWork, BareWorkReport>(bench, 'bare-work.ts', options);
-/** Its one request starts the route. */
+/** Send one request to start the server. */
 export const startBareRoute = (bench: Workbench) =>
   startWorker<BareRouteOptions, { url: string }>(bench, 'bare-route.ts');
-/** Its one request starts the services. */
+/** Send one request to start the services. */
 export const startBareSigning = (bench: Workbench) => startWorker<object, { url: string }>(bench, 'bare-signing.ts');
-/** Its one request starts the server. */
+/** Send one request to start the server. */
 export const startLayeredServer = (bench: Workbench) =>
   startWorker<LayeredServer, { url: string }>(bench, 'layers/server.ts');
 export const startBareVerification = (bench: Workbench, core?: number) =>
@@ -79,15 +79,15 @@ export const startBareRing = (bench: Workbench) => startWorker<BareRingWork, Rat
 export const startCreateLoad = (bench: Workbench) =>
   startWorker<CreateLoad, Rate & { readonly answered: number }>(bench, 'ring/create-load.ts');
 
-/** The sum of the rates of workers that do the same at once. */
+/** Runs the request on all workers concurrently and sums their rates. */
 export async function rateOfAll<Request>(workers: readonly Worker<Request, Rate>[], request: Request): Promise<number> {
   const reports = await Promise.all(workers.map((worker) => worker.ask(request)));
   return reports.reduce((sum, { perSecond }) => sum + perSecond, 0);
 }
 
-/** The rate of a load whose answers were all 200. @throws when one was not: a fast refusal is no speed. */
+/** Returns a load's throughput. @throws unless every response was 200, because fast errors would inflate the rate. */
 export function expectOk({ perSecond, statuses }: LoadReport): number {
   const others = Object.keys(statuses).filter((status) => status !== '200');
-  if (others.length > 0) throw new Error(`answers were not all 200: ${JSON.stringify(statuses)}`);
+  if (others.length > 0) throw new Error(`not all responses were 200: ${JSON.stringify(statuses)}`);
   return perSecond;
 }

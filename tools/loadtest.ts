@@ -1,4 +1,4 @@
-/** `npm run loadtest`: puts load on a target, and judges it by the criteria in regions/criteria.ts. */
+/** `npm run loadtest`: generates load on a target and evaluates it against the criteria in regions/criteria.ts. */
 
 import { access, constants, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';

@@ -11,13 +11,13 @@ import type { Plan } from './plan.ts';
 import { check, UnexpectedStatus } from './responses.ts';
 import { seededAccounts } from './seeded-accounts.ts';
 
-/** Without seeding. An account may have 2 certificates a second, so these allow 40. */
+/** Used without seeding. At 2 certificates per second per account, this allows 40 per second. */
 const SIGNED_UP_ACCOUNTS = 20;
 const MAIL_POLL_MS = 100;
 
 export interface Account {
   readonly email: string;
-  /** In place of a password, which is not stretched here. */
+  /** Replaces the password, because generators skip client-side key derivation. */
   readonly authPW: string;
   readonly uid: string;
   readonly sessionToken: string;
@@ -26,7 +26,7 @@ export interface Account {
 
 export interface Accounts {
   readonly client: AccountsClient;
-  /** A random one of the existing accounts. Scenarios must not change its password. */
+  /** Returns a random existing account. Scenarios must not change its password. */
   draw(): Account;
   /** Creates an account, verifies it with its email, and fetches its keys. */
   signUp(timed: Timed): Promise<Account>;

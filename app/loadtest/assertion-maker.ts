@@ -1,11 +1,11 @@
-/** Makes assertions as browsers do, for load generators and tests: valid ones, and ones with a flaw. */
+/** Creates BrowserID keys and assertions for load generators and tests. */
 
 import { createHash, type KeyObject, randomBytes, sign } from 'node:crypto';
 import * as z from 'zod';
 import { type DsaGroup, dsaPrivateKey } from '../browserid/dsa-key.ts';
 import type { BrowserIdAlgorithm, DescribedKey } from '../browserid/verification-key.ts';
 
-/** The group of 1024 and 160 bits in which browsers make their keys. */
+/** The DSA group that browsers use for their keys: 1024-bit p, 160-bit q. */
 const GROUP_HEX = {
   p: 'ff600483db6abfc5b45eab78594b3533d550d9f1bf2a992a7a8daa6dc34f8045ad4e6e0c429d334eeeaaefd7e23d4810be00e4cc1492cba325ba81ff2d5a5b305a8d17eb3bf4a06a349d392e00d329744a5179380344e82a18c47933438f891e22aeef812d69c8f75e326cb70ea000c3f776dfdbd604638c2ef717fc26d02e17',
   q: 'e21e04f911d1ed7991008ecaab3bf775984309c3',
@@ -17,25 +17,28 @@ const GROUP: DsaGroup = {
   g: Buffer.from(GROUP_HEX.g, 'hex'),
 };
 
-/** The domain of load tests' users, which nobody owns. */
+/** The reserved email domain of load test users. */
 export const LOADTEST_HOST = 'loadtest.local';
 
-/** A key pair for assertions: the private half signs, the public half verifies. */
+/** A key pair that signs and verifies assertions. */
 export interface AssertionKey {
   readonly algorithm: BrowserIdAlgorithm;
   readonly publicKey: DescribedKey;
   readonly privateKey: KeyObject;
 }
 
-/** The private half, in the form of its secret. */
+/** The format of the secret that stores a private key. */
 export const privateKeySchema = z.strictObject({ x: z.string().regex(/^(?:[0-9a-f]{2}){1,20}$/) });
 
-/** Makes a private half, in hex: shorter than q, and so below it. */
+/** Generates a DSA private key in hex. It is one byte shorter than q, so it is always less than q. */
 export function createPrivateHalf(): string {
   return randomBytes(GROUP.q.length - 1).toString('hex');
 }
 
-/** Makes a key pair as browsers do. @param x its private half, in hex, below q; unset: a random one. */
+/**
+ * Creates a DSA key pair.
+ * @param x the private key in hex, less than q. Random by default.
+ */
 export function createAssertionKey(x: string = createPrivateHalf()): AssertionKey {
   const y = power(BigInt(`0x${GROUP_HEX.g}`), BigInt(`0x${x}`), BigInt(`0x${GROUP_HEX.p}`)).toString(16);
   return {
@@ -45,28 +48,28 @@ export function createAssertionKey(x: string = createPrivateHalf()): AssertionKe
   };
 }
 
-/** The key pair that anybody can compute for a host: only to be trusted on loopback. */
+/** Derives a key pair from a host name. Anyone can compute it, so trust it only on loopback. */
 export function wellKnownKey(host: string): AssertionKey {
   const x = BigInt(`0x${createHash('sha1').update(host).digest('hex')}`) % BigInt(`0x${GROUP_HEX.q}`);
   return createAssertionKey(x.toString(16).padStart(2 * GROUP.q.length, '0'));
 }
 
 export interface AssertionInput {
-  /** Key pair of the issuer. */
+  /** Signs the certificate. */
   readonly issuerKey: AssertionKey;
   readonly userKey: AssertionKey;
-  /** Host. */
+  /** The issuer's host name. */
   readonly issuer: string;
   readonly email: string;
-  /** Origin. */
+  /** The relying party's origin. */
   readonly audience: string;
   /** ms since the epoch */
   readonly expiresAt: number;
-  /** Further claims of the certificate, for example `fxa-generation`. */
+  /** Additional certificate claims, for example `fxa-generation`. */
   readonly claims?: Readonly<Record<string, unknown>>;
 }
 
-/** Makes a backed assertion. */
+/** Creates a backed assertion: `certificate~assertion`. */
 export function makeAssertion(input: AssertionInput): string {
   const { issuerKey, userKey, issuer, email, audience, expiresAt: exp, claims } = input;
   const certificate = { iss: issuer, exp, 'public-key': userKey.publicKey, principal: { email }, ...claims };

@@ -1,5 +1,5 @@
-/** The flaws that an assertion of a load test can have. */
+/** The kinds of invalid assertion that a load test can send. */
 
-/** The four faults that token servers distinguish. */
+/** The four errors that token servers distinguish. */
 export const FLAWS = ['unreachable', 'malformed', 'expired', 'forged'] as const;
 export type Flaw = (typeof FLAWS)[number];

@@ -19,7 +19,7 @@ export function percentileMs(histogram: Histogram, percentile: number): number {
   return histogram.getValueAtPercentile(percentile) / UNITS_PER_MS;
 }
 
-/** @returns undefined for an empty one */
+/** @returns undefined for an empty histogram */
 export function encodeHistogram(histogram: Histogram): string | undefined {
   return histogram.totalCount === 0 ? undefined : encodeIntoCompressedBase64(histogram);
 }

@@ -6,7 +6,7 @@ import { getOrAdd } from './recorder.ts';
 
 /** Longer than a password hash may wait in a webhead's queue, so that the service's own error is seen. */
 export const REQUEST_MS_MAX = 20_000;
-/** For each origin. Fewer would make the generator wait for itself while the service is slow. */
+/** Per origin. A lower limit would queue requests in the generator while the service is slow. */
 const CONNECTIONS_MAX = 4096;
 const HOP = /\bhop;dur=([\d.]+)/;
 
@@ -22,7 +22,7 @@ export type Http = ReturnType<typeof createHttp>;
 export function createHttp(onHop: (ms: number) => void) {
   const pools = new Map<string, ReturnType<typeof createFailoverPool>>();
 
-  /** @returns the body as JSON; undefined if it is none. @throws NetworkError */
+  /** @returns the parsed body, or undefined if it is not JSON. @throws NetworkError */
   const send = async (url: string, { method = 'GET', headers, body }: Request = {}) => {
     const { origin, pathname, search } = new URL(url);
     const pool = getOrAdd(pools, origin, () =>
@@ -39,7 +39,7 @@ export function createHttp(onHop: (ms: number) => void) {
     return { status: response.statusCode, body: parseJson(response.body.toString()) };
   };
 
-  /** As much of `fetch` as the client library uses, at half of its CPU time. */
+  /** The subset of `fetch` that the client library uses, at half the CPU cost. */
   const fetch = async (url: string, request: Request) => {
     const { status, body } = await send(url, { ...request, body: request.body ?? undefined });
     if (body === undefined) throw new NetworkError(`status ${status} without JSON`);

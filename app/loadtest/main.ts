@@ -6,7 +6,7 @@ import type { Plan } from './plan.ts';
 import { measureSpeed } from './speed.ts';
 
 const [encoded] = process.argv.slice(2);
-// Nobody reads the results any more, so the load must stop.
+// The reader of the results has gone, so stop the load.
 process.stdout.on('error', () => process.exit(1));
 
 try {

@@ -5,12 +5,12 @@ import { type Plan, SCENARIOS, type ScenarioName, type Step } from './plan.ts';
 import type { Recorder } from './recorder.ts';
 import { classifyError } from './responses.ts';
 
-/** Beyond these, the generator drops a scenario, which makes the step invalid. */
+/** Beyond this limit, the generator drops a scenario, which makes the step invalid. */
 const IN_FLIGHT_MAX = 20_000;
 const LATE_MS_MAX = 5000;
 /** A generator that is behind still reads responses after this many starts. */
 const STARTS_PER_TURN = 32;
-/** Multiples of it, modulo 1, are evenly spread. */
+/** Multiples of this number, modulo 1, are evenly distributed. */
 const GOLDEN_RATIO = 0.618_034;
 
 /** Times one request, records its outcome under a name, and passes on its result or error. */

@@ -1,6 +1,6 @@
-/** What the load test command tells a generator process, and what the process reports back, one JSON object per line. */
+/** The protocol between the load test command and a generator: its plan, and its reports as JSON lines. */
 
-/** The request of a scenario, or its requests in order, are in docs/load-test.md. */
+/** docs/load-test.md lists each scenario's requests. */
 export const SCENARIOS = [
   'poll',
   'certificate',
@@ -27,13 +27,13 @@ export interface Step {
   /** Only `sustained` and `burst` steps are judged. */
   readonly kind: 'warm-up' | 'ramp' | 'sustained' | 'burst';
   readonly seconds: number;
-  /** Of all processes together. */
+  /** The total across all processes. */
   readonly rates: Rates;
 }
 
 export interface Endpoints {
   readonly accountsUrl: string;
-  /** Without the path of Sync. @default - the target has no token server */
+  /** The base URL, without the Sync path. @default - the target has no token server */
   readonly tokensUrl?: string | undefined;
   /** The mail sink. @default - sign-ups ask to be verified without an email, which only a development box allows */
   readonly mailUrl?: string | undefined;
@@ -42,7 +42,7 @@ export interface Endpoints {
 }
 
 export interface Plan extends Endpoints {
-  /** Raised when a generator of an older release would misread the plan. */
+  /** Increment it when a generator of an older release would misread the plan. */
   readonly format: 1;
   /** The same for all processes. ms since the epoch */
   readonly startsAt: number;
@@ -69,11 +69,11 @@ export interface RequestCounts {
   readonly latency?: string | undefined;
 }
 
-/** What a process has learned about one slice since its last line. Everything counts in the slice in which it was due. */
+/** A process's new results for one time slice. Requests count in the slice in which they were scheduled. */
 export interface SliceLine {
   readonly type: 'slice';
   readonly index: number;
-  /** Scenarios. */
+  /** Scenario counts. */
   readonly due: number;
   readonly completed: number;
   readonly dropped: number;

@@ -8,7 +8,7 @@ const ERROR_TEXTS_MAX = 20;
 const ERROR_CHARACTERS_MAX = 120;
 
 export interface RequestError {
-  /** `wrong`: the service responded, but not as it must. `failed`: it was unavailable, overloaded or too slow. */
+  /** `wrong`: the response was incorrect. `failed`: it was unavailable, overloaded or too slow. */
   readonly kind: 'failed' | 'wrong';
   readonly text: string;
 }

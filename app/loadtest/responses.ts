@@ -1,4 +1,4 @@
-/** Tells wrong responses, of which the criteria allow none, from failures, of which they allow a few. */
+/** Classifies errors as wrong responses, which the criteria forbid, or failures, which have an error budget. */
 
 import { AccountsError, NetworkError } from '../client/errors.ts';
 import type { RequestError } from './recorder.ts';

@@ -2,7 +2,7 @@
 
 import { createHmac, hkdfSync } from 'node:crypto';
 
-/** Nobody can own this name, so no email can be delivered to it. @see RFC 6761, 6.4 */
+/** This name is reserved, so no email can be delivered to it. @see RFC 6761, 6.4 */
 const DOMAIN = 'loadtest.invalid';
 
 /** Accounts are numbered from 0. Strings are hex, except for email addresses. */
@@ -17,7 +17,7 @@ export interface SeededAccounts {
 }
 
 /**
- * Another secret gives other accounts, with other email addresses. Each call costs at most one HMAC.
+ * A different secret yields different accounts and email addresses. Each call costs at most one HMAC.
  * @param secret the text of the secret `loadtest-key/private`: `{"x":"HEX"}`.
  * @throws RangeError if the secret has another shape.
  */

@@ -1,4 +1,4 @@
-/** Measures one core's speed at the two operations that decide the service's cost. */
+/** Measures one core's speed at the two operations that dominate the service's cost. */
 
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto';
 import { arch, cpus } from 'node:os';

@@ -1,14 +1,14 @@
-/** Users of a load test, as token servers see them: new or known, with valid assertions or with one flaw. */
+/** Creates valid or deliberately invalid assertions for new and returning load test users. */
 
 import { randomUUID } from 'node:crypto';
 import { type AssertionKey, createAssertionKey, LOADTEST_HOST, makeAssertion } from './assertion-maker.ts';
 import type { Flaw } from './flaws.ts';
 
-/** Nobody can own this name, so no issuer can be fetched from it. @see RFC 6761, 6.4 */
+/** A reserved name, so fetching the issuer's key always fails. @see RFC 6761, 6.4 */
 const UNREACHABLE_HOST = 'nobody.invalid';
 
 interface AskedAssertion {
-  /** A user of the test by number, who is the same each time; unset: somebody new. */
+  /** The number of a returning user. Omit it for a new user. */
   readonly user?: number | undefined;
   readonly flaw?: Flaw | undefined;
   /** ms since the epoch */
@@ -16,8 +16,8 @@ interface AskedAssertion {
 }
 
 /**
- * Makes assertions for the users of a load test.
- * @param issuerKey the load generators' key, which the token servers of the test trust.
+ * Returns a function that creates assertions for load test users.
+ * @param issuerKey the load generators' key, which the token servers under test trust.
  * @param audience the origin of the token servers.
  */
 export function createSyncUsers(issuerKey: AssertionKey, audience: string): (asked: AskedAssertion) => string {

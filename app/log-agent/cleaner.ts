@@ -1,4 +1,4 @@
-/** Deletes segments: those that were sent long ago, and when the disk fills up or there are too many, the oldest ones. */
+/** Deletes log segments that are past retention, and the oldest segments when a size or count limit is exceeded. */
 
 import { createReadStream } from 'node:fs';
 import { rm, statfs, truncate } from 'node:fs/promises';
@@ -6,15 +6,18 @@ import type { Log } from '../platform/log.ts';
 import type { LogFolders } from './folders.ts';
 import { readSegments, type Segment } from './segments.ts';
 
-/** Operators still read them on the machine when the search is away. */
+/** Sent segments are retained so that operators can read them on the instance while OpenSearch is down. */
 const SENT_KEPT_MS = 86_400_000;
-/** Of all services together: an hour of 1,000 lines a second of 500 bytes. */
+/** Limit for all services together: one hour at 1,000 lines per second and 500 bytes per line. */
 const BYTES_MAX = 2 * 2 ** 30;
-/** A service that ends at each start begins some 14,000 a day. */
+/** A crash-looping service creates about 14,000 segments a day. */
 const SEGMENTS_MAX = 1000;
-/** Of those that wait for routers: ten hours of such a service. The agent keeps each one open, and could not send those beyond its limit of files. */
+/**
+ * Allows ten hours of a crash loop. The agent keeps every segment open, and cannot send segments beyond its file
+ * descriptor limit.
+ */
 const UNSENT_SEGMENTS_MAX = 7500;
-/** Less free space than this part of the disk is an emergency of the whole machine. */
+/** Minimum fraction of the disk to keep free. A full disk endangers the whole instance. */
 const FREE_PART_MIN = 0.1;
 const LINE_END = 0x0a;
 
@@ -27,15 +30,15 @@ interface CleanerParts {
   readonly folders: LogFolders;
   readonly log: Log;
   readonly now: () => number;
-  /** Whether the machine has a log agent. Without one, nobody waits for the lines, and old ones are deleted in silence. */
+  /** Whether the instance runs a log agent. Without one, deleted lines are not reported as lost. */
   readonly hasAgent: boolean;
-  /** @default that of the segments */
+  /** @default the disk that holds the segments */
   readonly disk?: Disk;
 }
 
 /**
- * Chooses what to delete, in this order. A segment that a process may still write into is never chosen.
- * @param segments the oldest first.
+ * Selects the segments to delete, in deletion order. Segments that are still in use are never selected.
+ * @param segments sorted oldest first.
  */
 export function segmentsToDelete(
   segments: readonly Segment[],
@@ -56,7 +59,7 @@ export function segmentsToDelete(
   return chosen;
 }
 
-/** Deletes what has to go now. Lines that were never sent are counted, and one line of the log tells how many they were. */
+/** Deletes expired and excess segments, and logs the number of unsent lines that were lost. */
 export async function cleanLogs({ folders, log, now, hasAgent, disk }: CleanerParts): Promise<void> {
   const segments = await readSegments(folders);
   const chosen = segmentsToDelete(segments, { disk: disk ?? (await diskOf(folders.segments)), now: now() });
@@ -65,13 +68,13 @@ export async function cleanLogs({ folders, log, now, hasAgent, disk }: CleanerPa
     if (hasAgent) lostLines += await countUnsentLines(segment);
     await deleteFile(segment.path);
   }
-  if (lostLines > 0) log.error({ lostLines }, 'deleted lines that were not sent yet, to make room for new ones');
+  if (lostLines > 0) log.error({ lostLines }, 'deleted unsent log lines to free disk space');
 }
 
-/** A box deletes its old lines itself, perhaps at this moment. */
+/** Tolerates a missing file, because a box also deletes its own old logs. */
 async function deleteFile(path: string): Promise<void> {
   try {
-    // The agent may have it open for as long as routers are away, and would keep its space.
+    // Truncate first: the agent may hold the file open while the routers are down, so unlinking would free no space.
     await truncate(path);
   } catch (error) {
     if (!(error instanceof Error && 'code' in error && error.code === 'ENOENT')) throw error;

@@ -1,15 +1,15 @@
-/** Where the log agent finds lines, and where it has its own files. */
+/** The directories that the log agent reads and writes. */
 
 export interface LogFolders {
-  /** Has a folder for each service, and in it the segments of its processes. */
+  /** Contains one directory of log segments per service. */
   readonly segments: string;
-  /** rsyslogd's notes on how far it has read. */
+  /** rsyslogd's state files, which record its read offsets. */
   readonly positions: string;
   /** Configuration and certificate, written before each start. */
   readonly configuration: string;
 }
 
-/** On a machine: the folders that the agent's unit has systemd make. */
+/** The paths on an instance. systemd creates them for the agent's unit. */
 export const LOG_FOLDERS: LogFolders = {
   segments: '/var/log/picl-idp',
   positions: '/var/lib/picl-idp-log-agent',

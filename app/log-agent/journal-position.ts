@@ -1,4 +1,4 @@
-/** The place in the journal up to which the log agent has sent its lines. */
+/** Rewinds the log agent's cursor in the systemd journal. */
 
 import { execFile } from 'node:child_process';
 import { readFile, rename, writeFile } from 'node:fs/promises';
@@ -6,26 +6,29 @@ import { promisify } from 'node:util';
 import * as z from 'zod';
 
 const JOURNALCTL_MS_MAX = 30_000;
-/** No field but this one is asked for, beside the cursor, which always comes. */
+/** Requesting one small field keeps the output short. journalctl always includes the cursor. */
 const SMALL_FIELD = 'PRIORITY';
 
-/** Stands after the cursor. rsyslogd reads the first word alone, and leaves this out when it writes the file again. */
+/**
+ * Marks a cursor as already rewound. rsyslogd reads only the first word, and drops the marker when it rewrites the
+ * file.
+ */
 const SET_BACK = 'set-back';
 
 const entry = z.object({ __CURSOR: z.string().regex(/^[\w;=]{1,256}$/) });
 const run = promisify(execFile);
 
 /**
- * Sets the place back by some lines, so that those are sent again. Only while rsyslogd does not run. A second time does nothing until
- * rsyslogd has gone on from there.
- * @param file holds a cursor, as the journal names its entries; nothing is done when it is not there.
- * @param folder of the journal. @default the system's own
- * @throws when the journal cannot be read.
+ * Rewinds the cursor so that the last `lines` entries are resent. Call it only while rsyslogd is stopped. Repeated
+ * calls have no effect until rsyslogd has advanced the cursor.
+ * @param file contains the journal cursor. A missing file is ignored.
+ * @param folder the journal directory. Defaults to the system journal.
+ * @throws if the journal cannot be read.
  */
 export async function setJournalBack(file: string, { lines, folder }: { lines: number; folder?: string }) {
   const [cursor = '', mark] = (await readFile(file, 'utf8').catch(() => '')).trim().split(' ');
   if (cursor === '' || mark === SET_BACK) return;
-  // The first entry is the one at the cursor, and rsyslogd begins after the one that it finds noted.
+  // Read one extra entry: the output starts at the cursor, and rsyslogd resumes after the saved cursor.
   const { stdout } = await run(
     'journalctl',
     [

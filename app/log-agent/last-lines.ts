@@ -1,21 +1,24 @@
-/** The last lines of a machine: its log agent is stopped after its services, and only when it has sent what they wrote. */
+/** Flushes logs at shutdown. The log agent stops after the services, once it has sent their last lines. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import type { LogFolders } from './folders.ts';
 import { readSegments } from './segments.ts';
 
-/** The agent's unit allows two seconds more. */
+/** Two seconds less than the stop timeout of the agent's unit. */
 const WAIT_MS_MAX = 18_000;
 const LOOK_EVERY_MS = 250;
 
-/** Waits until all that is written by now is sent, though not for ever: the routers may be away. @returns whether it is */
+/**
+ * Waits until all lines written so far have been sent.
+ * @returns false on timeout, for example when the routers are down.
+ */
 export async function waitUntilSent(folders: LogFolders, { msMax = WAIT_MS_MAX } = {}): Promise<boolean> {
   const endsAt = performance.now() + msMax;
   let unsent = (await readSegments(folders)).filter(({ sentBytes, bytes }) => sentBytes < bytes);
   while (unsent.length > 0 && performance.now() < endsAt) {
     await wait(LOOK_EVERY_MS);
     const sent = new Map((await readSegments(folders)).map(({ path, sentBytes }) => [path, sentBytes]));
-    // One that is gone was deleted by an operator, or for lack of room.
+    // Skip segments that an operator or the cleaner has deleted.
     unsent = unsent.filter(({ path, bytes }) => (sent.get(path) ?? bytes) < bytes);
   }
   return unsent.length === 0;

@@ -1,4 +1,4 @@
-/** How far the log agent has read each segment, as rsyslogd notes it: one small file for each. */
+/** Reads and rewinds rsyslogd's imfile state files, which hold the read offset of each log segment. */
 
 import { existsSync } from 'node:fs';
 import { open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
@@ -12,23 +12,23 @@ const LINE_END = 0x0a;
 const note = z.object({
   filename: z.string(),
   curr_offs: z.int().min(0),
-  /** Ours: rsyslogd does not look at it, and leaves it out when it writes the note again. */
+  /** Our marker for a rewound offset. rsyslogd ignores it, and drops it when it rewrites the file. */
   set_back: z.boolean().optional(),
 });
 
 interface Position {
-  /** The file that has the note. */
+  /** Path of the state file. */
   readonly noteFile: string;
   readonly segment: string;
-  /** Bytes that were read and sent. The latest of these lines may not be acknowledged yet. */
+  /** Bytes read and sent. The most recent lines may still be unacknowledged. */
   readonly offset: number;
-  /** Whether nothing was sent since it was set back. */
+  /** True if the offset was rewound and nothing has been sent since. */
   readonly isSetBack: boolean;
 }
 
 /**
- * Reads all notes. One that was cut by a kill is left out: rsyslogd then reads that segment from its beginning.
- * @returns none where no agent has ever run.
+ * Reads all state files. A file truncated by a crash is skipped; rsyslogd then rereads that segment from the start.
+ * @returns an empty list if no agent has run yet.
  */
 export async function readPositions(folder: string): Promise<readonly Position[]> {
   const positions = await Promise.all(
@@ -42,12 +42,12 @@ export async function readPositions(folder: string): Promise<readonly Position[]
   return positions.flat();
 }
 
-/** When the latest note was written, in ms since the epoch. @returns 0 where there is none */
+/** Returns the newest state file's modification time in ms since the epoch, or 0 if there is none. */
 export async function lastNotedAt(folder: string): Promise<number> {
   const times = (await noteFilesOf(folder)).map((path) =>
     stat(path).then(
       ({ mtimeMs }) => mtimeMs,
-      // It was replaced, or deleted with its segment.
+      // The file was replaced, or deleted with its segment.
       () => 0,
     ),
   );
@@ -68,9 +68,9 @@ function parseNote(text: string): z.infer<typeof note> | undefined {
 }
 
 /**
- * Sets each position back by some lines, so that those are sent again. Only while rsyslogd does not run. A second time does nothing until
- * rsyslogd has gone on from there: however often it is started while routers are away, no more is sent again.
- * Notes on segments that are gone are deleted: rsyslogd knows a segment by its inode, which a new one may get.
+ * Rewinds every offset so that the last `lines` lines are resent. Call it only while rsyslogd is stopped. Repeated
+ * calls have no effect until rsyslogd has advanced, so restarts during a router outage do not rewind further.
+ * State files of deleted segments are removed, because rsyslogd identifies a segment by its inode, which can be reused.
  */
 export async function setBack(folder: string, lines: number): Promise<void> {
   for (const { noteFile, segment, offset, isSetBack } of await readPositions(folder)) {
@@ -87,8 +87,8 @@ export async function setBack(folder: string, lines: number): Promise<void> {
 }
 
 /**
- * Finds where the last lines before an offset begin. Empty lines do not count, since they are never sent.
- * @returns undefined when the file is gone.
+ * Finds the start of the last `lines` lines before `offset`. Empty lines are never sent, so they do not count.
+ * @returns undefined if the file no longer exists.
  */
 async function startOfLastLines(
   path: string,

@@ -1,4 +1,4 @@
-/** Makes a machine ready for its log agent, before each start: certificate, configuration, and where it goes on reading. */
+/** Prepares the log agent's certificate, configuration and read offsets before each start. */
 
 import { join } from 'node:path';
 import type { Log } from '../platform/log.ts';
@@ -18,7 +18,7 @@ import {
   WINDOW_LINES,
 } from './rsyslog.ts';
 
-/** Lines that an agent may have noted as sent when it ended, and that no router has: a full window, and the one that was being sent. */
+/** Lines that may be recorded as sent but unacknowledged when the agent exits: a full RELP window plus one. */
 const UNCERTAIN_LINES = WINDOW_LINES + 1;
 
 interface PrepareParts {
@@ -29,8 +29,9 @@ interface PrepareParts {
 }
 
 /**
- * Writes what rsyslogd reads, for its user alone. Lines that may not have arrived are sent again, and known by their ids there.
- * @throws SecretUnavailable when the certificate is missing.
+ * Writes rsyslogd's files, readable only by its user. Lines that may not have arrived are resent, and deduplicated by
+ * id downstream.
+ * @throws SecretUnavailable if the certificate is missing.
  */
 export async function prepareLogAgent({ config, origin, folders, log }: PrepareParts): Promise<void> {
   const identity = await readJsonSecret(config.LOG_AGENT_CERTIFICATE, logCertificateSchema);
@@ -45,7 +46,7 @@ export async function prepareLogAgent({ config, origin, folders, log }: PrepareP
   try {
     await setJournalBack(join(folders.positions, JOURNAL_POSITION_FILE), { lines: UNCERTAIN_LINES });
   } catch (error) {
-    // The services' lines are worth more than a few of the journal.
-    log.warn({ err: error }, 'the agent goes on where it was in the journal, and some of its lines may be missing');
+    // Start anyway: service logs matter more than a few journal entries.
+    log.warn({ err: error }, 'cannot rewind the journal cursor: some journal lines may be missing');
   }
 }

@@ -1,16 +1,16 @@
-/** The configuration of rsyslogd as a machine's log agent: what it reads, and the frames in which it sends each line. */
+/** Generates the log agent's rsyslogd configuration: its inputs, and the JSON envelope around each line. */
 
 import type { LogAgentConfig } from './config.ts';
 import type { LogFolders } from './folders.ts';
 
-/** Lines that are sent before the first of them must be acknowledged. An agent that is killed may forget so many. */
+/** The RELP window: the maximum number of unacknowledged lines. A killed agent can lose track of this many. */
 export const WINDOW_LINES = 128;
-/** Longer lines are cut. */
+/** Longer lines are truncated. */
 const LINE_BYTES_MAX = 65_536;
-/** A frame with the longest line when JSON needs six bytes for each of its characters. What is longer would be cut, and no JSON then. */
+/** Fits the longest line even if JSON escapes every character as six bytes. A truncated frame would be invalid JSON. */
 const FRAME_BYTES_MAX = 6 * LINE_BYTES_MAX + 4096;
 
-/** What stands beside each line of a machine. */
+/** Metadata added to every log line of an instance. */
 export interface LineOrigin {
   readonly machine: string;
   readonly release: string;
@@ -23,22 +23,23 @@ export const CERTIFICATE_FILES = {
   privateKey: 'private-key.pem',
 } as const;
 
-/** Where the module that reads the journal notes its place, in the folder of positions. */
+/** The imjournal state file, in the positions directory. */
 export const JOURNAL_POSITION_FILE = 'journal';
 
 /**
- * Writes the configuration. Files are the agent's only buffer: whoever writes a line never waits, and when routers are away, reading stops.
- * @throws RangeError when a value could end its string in the configuration.
+ * Renders the configuration. The log files are the agent's only buffer, so writers never block, and reading pauses
+ * while the routers are down.
+ * @throws RangeError if a value could break out of its quoted string.
  */
 export function rsyslogConfiguration(config: LogAgentConfig, origin: LineOrigin, folders: LogFolders): string {
   const { LOG_AGENT_ROLE: role, LOG_AGENT_REGION: region, LOG_AGENT_ROUTERS: routers } = config;
   const constants = Object.entries({ machine: origin.machine, role, region, release: origin.release })
     .map(([name, value]) => `  constant(outname="${name}" value=${quoted(value)} format="jsonf")`)
     .join('\n');
-  // Without the folder and the slash after it. Characters are counted from 1.
+  // Skips the directory and its trailing slash. rsyslog positions are 1-based.
   const nameStart = folders.segments.length + 2;
   const file = (name: keyof typeof CERTIFICATE_FILES) => quoted(`${folders.configuration}/${CERTIFICATE_FILES[name]}`);
-  const send = (template: string) => `  # Bytes that are no UTF-8 would make the frame no JSON.
+  const send = (template: string) => `  # Invalid UTF-8 would make the frame invalid JSON.
   action(type="mmutf8fix" mode="utf-8" replacementChar="?")
   action(type="omrelp" template="${template}" target=${quoted(routers.host)} port="${routers.port}"
     windowSize="${WINDOW_LINES}" timeout="30" conn.timeout="10"
@@ -49,12 +50,12 @@ export function rsyslogConfiguration(config: LogAgentConfig, origin: LineOrigin,
   return `# Written before each start of the log agent.
 global(workDirectory=${quoted(folders.positions)} maxMessageSize="${FRAME_BYTES_MAX}"
   localHostname=${quoted(origin.machine)} net.enableDNS="off"
-  # Lines of the journal are sent as they stand.
+  # Send journal entries unescaped.
   parser.escapeControlCharactersOnReceive="off")
-# No queue: a line is read when the one before it was sent.
+# No queue: each line is read only after the previous one was sent.
 main_queue(queue.type="Direct")
 
-# Polling, since events are dropped when nobody reads them while routers are away, and new files would not be found then.
+# Poll, because inotify events are dropped while reading is paused, and new files would be missed.
 module(load="imfile" mode="polling" pollingInterval="2")
 module(load="imjournal" stateFile="${JOURNAL_POSITION_FILE}" persistStateInterval="10" ratelimit.interval="0")
 module(load="mmutf8fix")
@@ -69,7 +70,7 @@ ${constants}
 ruleset(name="segments" queue.type="Direct") {
 ${send('segmentLine')}
 }
-# Its position is noted before a batch of lines is sent, so that a batch is one line.
+# The offset is saved before a batch is sent, so limit batches to one line.
 input(type="imfile" file=${quoted(`${folders.segments}/*/*.log`)} tag="segment" ruleset="segments" addMetadata="on"
   maxSubmitAtOnce="1" persistStateInterval="100" persistStateAfterSubmission="on")
 
@@ -88,18 +89,18 @@ ${constants}
 }
 ruleset(name="journal" queue.type="Direct") {
   set $.at = exec_template("microseconds");
-  # Of what systemd says of a unit, that unit; the kernel has none.
+  # Attribute systemd messages to the unit that they describe. Kernel messages have no unit.
   set $.unit = $!UNIT;
   if $.unit == "" then set $.unit = $!_SYSTEMD_UNIT;
   if $.unit == "" then set $.unit = $!SYSLOG_IDENTIFIER;
 ${send('journalLine')}
 }
-# What rsyslogd says itself comes here, too. It stands in the journal already.
+# Skip the internal messages of rsyslogd, which are already in the journal.
 if $inputname == "imjournal" then call journal
 `;
 }
 
 function quoted(value: string): string {
-  if (!/^[\w./:*@-]+$/.test(value)) throw new RangeError(`rsyslogd cannot be told "${value}"`);
+  if (!/^[\w./:*@-]+$/.test(value)) throw new RangeError(`unsafe value for the rsyslogd configuration: "${value}"`);
   return `"${value}"`;
 }

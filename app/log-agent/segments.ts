@@ -1,4 +1,4 @@
-/** The segments of a machine: files into which its processes write their lines, each process its own, one after the other. */
+/** Lists an instance's log segments. Each process writes its logs to its own sequence of segment files. */
 
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -8,17 +8,17 @@ import { readPositions } from './positions.ts';
 export interface Segment {
   readonly path: string;
   readonly bytes: number;
-  /** When its last line was written, in ms since the epoch. */
+  /** Time of the last write, in ms since the epoch. */
   readonly writtenAt: number;
   /** Bytes that the agent has sent. */
   readonly sentBytes: number;
-  /** Whether a process may still write into it. */
+  /** Whether a process may still append to the segment. */
   readonly inUse: boolean;
 }
 
 type SegmentFile = Omit<Segment, 'inUse'>;
 
-/** Lists the segments of all services, the oldest first. */
+/** Lists the segments of all services, oldest first. */
 export async function readSegments({ segments, positions }: LogFolders): Promise<readonly Segment[]> {
   const sent = new Map((await readPositions(positions)).map(({ segment, offset }) => [segment, offset]));
   const folders = (await readdir(segments, { withFileTypes: true })).filter((entry) => entry.isDirectory());
@@ -32,7 +32,7 @@ export async function readSegments({ segments, positions }: LogFolders): Promise
   );
   const files = await Promise.all(
     paths.flat().map(async (path): Promise<readonly SegmentFile[]> => {
-      // Another cleaner or an operator may have deleted it meanwhile.
+      // Another cleaner or an operator may have deleted the file since it was listed.
       const found = await stat(path).catch(() => undefined);
       return found === undefined
         ? []
@@ -42,11 +42,11 @@ export async function readSegments({ segments, positions }: LogFolders): Promise
   return withUse(files.flat()).toSorted((left, right) => left.writtenAt - right.writtenAt);
 }
 
-/** A process writes into the last of its own segments. */
+/** Marks the newest segment of each running process as in use. */
 function withUse(files: readonly SegmentFile[]): readonly Segment[] {
   const writers = Map.groupBy(files, ({ path }) => `${dirname(path)} ${writerOf(path) ?? ''}`);
   return [...writers.values()].flatMap((own) => {
-    // Names tell the order of those that were written at the same time.
+    // File names break ties between equal modification times.
     const last = own
       .toSorted((left, right) => left.writtenAt - right.writtenAt || (left.path < right.path ? -1 : 1))
       .at(-1);
@@ -54,7 +54,7 @@ function withUse(files: readonly SegmentFile[]): readonly Segment[] {
   });
 }
 
-/** The id of the process that wrote a segment; undefined where names do not tell, such as Cassandra's `20261222-1.log`. */
+/** Returns the PID in a segment's name, or undefined for a name without one, such as Cassandra's `20261222-1.log`. */
 function writerOf(path: string): number | undefined {
   const [, id] = /^\d{8}T\d{9}Z-(\d{1,10})\.log$/.exec(basename(path)) ?? [];
   return id === undefined ? undefined : Number(id);
@@ -66,7 +66,7 @@ function mayRun(processId: number | undefined): boolean {
     process.kill(processId, 0);
     return true;
   } catch (error) {
-    // Any other answer comes from a process that is there.
+    // Any error other than ESRCH means that the process exists.
     return !(error instanceof Error && 'code' in error && error.code === 'ESRCH');
   }
 }

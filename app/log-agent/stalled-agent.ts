@@ -1,4 +1,4 @@
-/** Ends a log agent that stands still: rsyslogd waits without end for a router that takes its connection and then says nothing. */
+/** Restarts a stalled log agent. rsyslogd hangs forever if a router accepts its connection and never responds. */
 
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,9 +7,12 @@ import type { LogFolders } from './folders.ts';
 import { lastNotedAt } from './positions.ts';
 import { readSegments } from './segments.ts';
 
-/** Its unit writes it, and systemd deletes it when that ends. */
+/** The agent's unit writes this file, and systemd deletes it when the unit stops. */
 const PROCESS_ID_FILE = 'process-id';
-/** Every process of ours writes a line a minute. While all routers are away, an agent is started anew so often, which sends no line twice. */
+/**
+ * Every service logs at least once a minute. While all routers are down, the agent restarts at this interval, which
+ * does not duplicate lines.
+ */
 const STILL_MS_MAX = 600_000;
 
 interface StalledAgentParts {
@@ -18,7 +21,7 @@ interface StalledAgentParts {
   readonly now: () => number;
 }
 
-/** Looks whether lines wait and none was sent for ten minutes. systemd then starts the agent anew. */
+/** Terminates the agent if lines are pending and none was sent for ten minutes. systemd then restarts it. */
 export async function endStalledAgent({ folders, log, now }: StalledAgentParts): Promise<void> {
   const file = join(folders.configuration, PROCESS_ID_FILE);
   const started = await stat(file).catch(() => undefined);
@@ -26,6 +29,6 @@ export async function endStalledAgent({ folders, log, now }: StalledAgentParts):
   const movedAt = Math.max(started.mtimeMs, await lastNotedAt(folders.positions));
   if (now() - movedAt < STILL_MS_MAX) return;
   if ((await readSegments(folders)).every(({ bytes, sentBytes }) => sentBytes >= bytes)) return;
-  log.warn('the log agent has sent nothing for ten minutes, though lines wait: it is started anew');
+  log.warn('restarting the log agent: lines are pending, but it has sent nothing for ten minutes');
   process.kill(Number(await readFile(file, 'utf8')), 'SIGTERM');
 }

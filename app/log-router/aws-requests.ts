@@ -1,4 +1,4 @@
-/** Signs requests to AWS services that have no small client of their own. */
+/** Signs OpenSearch and S3 requests with SigV4, to avoid loading their large SDK clients. */
 
 import { createHash, createHmac, type Hash, type Hmac } from 'node:crypto';
 import type { Environment } from '../platform/config.ts';
@@ -17,16 +17,16 @@ export interface AwsRequest {
   readonly bodyHash: string;
 }
 
-/** @returns the headers with which the request is to be sent */
+/** @returns the signed headers to send with the request */
 export type SignRequest = (request: AwsRequest) => Promise<Readonly<Record<string, string>>>;
 
-/** Credentials of the machine's role, or wherever else the AWS SDK finds them. */
+/** Returns the AWS SDK's default credential provider, which uses the instance role on EC2. */
 export async function findCredentials(): Promise<() => Promise<Credentials>> {
   const { default: provider } = await import('@aws-sdk/credential-provider-node');
   return provider.defaultProvider();
 }
 
-/** Signs requests to one service of a region. */
+/** Creates a request signer for one service and region. */
 export async function createRequestSigner(options: {
   readonly service: 'es' | 's3';
   readonly region: string;
@@ -50,13 +50,13 @@ export async function createRequestSigner(options: {
   };
 }
 
-/** Where a bucket is. Tests set `AWS_ENDPOINT_URL_S3`, as for the AWS SDK. */
+/** Returns a bucket's URL. Like the AWS SDK, it honors `AWS_ENDPOINT_URL_S3`, which tests set. */
 export function bucketUrl(bucket: string, region: string, environment: Environment): string {
   const { AWS_ENDPOINT_URL_S3: endpoint } = environment;
   return endpoint === undefined ? `https://${bucket}.s3.${region}.amazonaws.com` : `${endpoint}/${bucket}`;
 }
 
-/** As the signer asks for it: a hash, or with a secret an HMAC. */
+/** The hash interface that SignatureV4 expects: SHA-256, or HMAC-SHA-256 if a secret is given. */
 class Sha256 {
   readonly #hash: Hash | Hmac;
   constructor(secret?: string | ArrayBuffer | ArrayBufferView) {

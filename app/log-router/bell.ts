@@ -1,8 +1,8 @@
-/** Wakes loops that wait for something to happen. */
+/** A condition variable for async loops: one call wakes all waiters. */
 
 export interface Bell {
   ring(): void;
-  /** Resolves at the next ring, or after so many ms. */
+  /** Resolves at the next notification, or after the timeout. */
   wait(msMax: number): Promise<void>;
 }
 

@@ -1,18 +1,18 @@
-/** Makes what is searched, and kept in the archive, of the frames that log agents send. */
+/** Converts frames from log agents into documents for OpenSearch and the archive. */
 
 import { createHash } from 'node:crypto';
 import { type Members, readJsonLine, readTextLine, timeOfJournal, timeOfSegment } from '../platform/log-lines.ts';
 import type { ArrivedFrame } from './queue/record.ts';
 
-/** The search refuses longer ids. */
+/** OpenSearch rejects longer ids. */
 const ID_CHARACTERS_MAX = 256;
 const ID_BYTES_MAX = 512;
-/** A time outside of these years is a mistake, and could not be stored as a date. */
+/** Timestamps outside this range are treated as invalid, because they might not be indexable as dates. */
 const TIME_MIN = Date.UTC(2000);
 const TIME_MAX = Date.UTC(2100);
 
 export interface LineDocument {
-  /** The same whenever the line is sent. */
+  /** Stable across resends, so that duplicates can be detected. */
   readonly id: string;
   /** When the line was written, in ms since the epoch. */
   readonly writtenAt: number;
@@ -20,21 +20,21 @@ export interface LineDocument {
 }
 
 /**
- * Reads a frame: the envelope of an agent with a line of JSON or of text. Nothing is thrown away: a frame that is no envelope becomes the
- * message of a document.
+ * Parses a frame: an agent's JSON envelope around a JSON or plain-text line. A malformed frame is kept as the
+ * document's message.
  */
 export function documentOf({ frame, arrivedAt }: ArrivedFrame): LineDocument {
   const text = frame.toString('utf8').trimEnd();
   const envelope = readJsonLine(text);
   if (envelope === undefined || typeof envelope['line'] !== 'string') {
-    // Who sent it is not known, so that only its time tells it from others like it.
+    // The sender is unknown, so only the arrival time distinguishes identical frames.
     return complete({ msg: text }, { id: hashOf([arrivedAt, text]), writtenAt: arrivedAt });
   }
   const { line, at, ...origin } = envelope;
   const fields = readJsonLine(line);
   if (fields === undefined) return documentOfText(line, { origin, at, arrivedAt });
   const { id, time } = fields;
-  // Other programs of a machine write to its journal, whose ids may be unique among their own lines alone.
+  // Ignore ids in journal entries: third-party programs write there, and their ids may not be globally unique.
   const hasId = at === undefined && isUsableId(id);
   return complete(
     { ...fields, ...origin },
@@ -48,7 +48,7 @@ function isUsableId(id: unknown): id is string {
 
 interface Origin {
   readonly origin: Members;
-  /** Of a line of the journal: µs since the epoch. */
+  /** Timestamp of a journal entry, in µs since the epoch. */
   readonly at: unknown;
 }
 
@@ -58,7 +58,7 @@ function documentOfText(line: string, { arrivedAt, ...from }: Origin & { readonl
   return complete({ ...fields, ...from.origin }, { id: idOf(line, from), writtenAt });
 }
 
-/** A line that is sent again must get the same time again, so that when it arrived is the last choice. */
+/** A resent line must get the same timestamp, so the arrival time is the last resort. */
 function fallbackTime({ origin, at, arrivedAt }: Origin & { readonly arrivedAt: number }): number {
   return timeOfJournal(at) ?? timeOfSegment(origin['file']) ?? arrivedAt;
 }
@@ -67,7 +67,7 @@ function complete(members: Members, { id, writtenAt }: Pick<LineDocument, 'id' |
   return { id, writtenAt, members: { ...members, time: new Date(writtenAt).toISOString(), id } };
 }
 
-/** Where a line stands is there once, and so is a line of the journal at its time. */
+/** Derives a unique id from a line's file and offset, or from a journal entry's boot id and timestamp. */
 function idOf(line: string, { origin, at }: Origin): string {
   const { machine, file, offset, boot } = origin;
   return hashOf(at === undefined ? [machine, file, offset, line] : [machine, boot, at, line]);

@@ -1,4 +1,4 @@
-/** The certificate of a log router. It is read again now and then, so that a renewed one needs no restart. */
+/** Loads a log router's TLS certificate, and reloads it periodically so that renewal needs no restart. */
 
 import type { Server } from 'node:tls';
 import type { Log } from '../platform/log.ts';
@@ -14,7 +14,10 @@ export function tlsOptionsOf({ authority, certificate, privateKey }: LogCertific
   return { ca: authority, cert: certificate, key: privateKey, minVersion: 'TLSv1.2' as const };
 }
 
-/** Gives a server the newest identity for new connections. Those that are open stay. @returns what ends it */
+/**
+ * Polls the secret and applies a renewed certificate to new connections. Open connections are unaffected.
+ * @returns a function that stops polling
+ */
 export function followIdentity(
   server: Server,
   options: { readonly first: LogCertificate; readonly reference: string; readonly everyMs: number; readonly log: Log },
@@ -29,7 +32,7 @@ export function followIdentity(
       known = identity;
       log.info('the certificate was renewed');
     } catch (error) {
-      log.error({ err: error }, 'the certificate cannot be read again: the last known one is used');
+      log.error({ err: error }, 'cannot reload the certificate: keeping the current one');
     }
   };
   const timer = setInterval(readAgain, everyMs);

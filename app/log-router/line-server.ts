@@ -1,4 +1,4 @@
-/** Takes lines by RELP over TLS from senders with a certificate of the logs' authority, and answers once they are in the queue. */
+/** A RELP server with mutual TLS. It acknowledges log lines once they are in the disk queue. */
 
 import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
@@ -7,12 +7,12 @@ import { followIdentity, readIdentity, tlsOptionsOf } from './identity.ts';
 import { createMemoryBudget, type MemoryBudget } from './memory-budget.ts';
 import { answerTo, createFrameReader, type FrameReader, RelpError, SERVER_CLOSES } from './relp.ts';
 
-/** Machines of a region, each with a connection and perhaps one that it has given up. */
+/** Allows each instance in a region one active and one abandoned connection. */
 const CONNECTIONS_MAX = 1024;
 const HANDSHAKE_MS_MAX = 10_000;
-/** Of all connections: unfinished frames, frames that wait for the queue, and responses that their sender has not read. */
+/** Memory limit across all connections for partial frames, frames waiting for the queue, and unread responses. */
 const HELD_BYTES_MAX = 2 ** 26;
-/** Below the 350 s after which a network balancer forgets a silent connection. */
+/** Shorter than the Network Load Balancer's idle timeout of 350 s. */
 const KEEP_ALIVE_MS = 120_000;
 const IDENTITY_EVERY_MS = 300_000;
 const LOG_EVERY_MS = 60_000;
@@ -21,29 +21,29 @@ const END_MS_MAX = 2000;
 interface LineServerOptions {
   readonly host: string;
   readonly port: number;
-  /** Secret with the certificate. */
+  /** Reference to the secret that holds the certificate. */
   readonly certificate: string;
-  /** How often it is read again. @default 5 minutes */
+  /** Certificate reload interval. @default 5 minutes */
   readonly identityEveryMs?: number;
-  /** Stores lines. A sender whose lines are refused sends them again on its next connection. */
+  /** Stores lines. If it rejects, the sender resends them on its next connection. */
   readonly append: (frames: readonly Buffer[]) => Promise<void>;
   readonly log: Log;
 }
 
 interface LineServer {
   readonly port: number;
-  /** Asks senders to go elsewhere. Lines that have arrived are stored first. */
+  /** Sends `serverclose` to all senders, and waits until received lines are stored. */
   close(): Promise<void>;
 }
 
-/** Starts listening. @throws SecretUnavailable, or what the system says about the port */
+/** Starts the server. @throws SecretUnavailable, or a listen error such as EADDRINUSE */
 export async function listenForLines(options: LineServerOptions): Promise<LineServer> {
   const { host, port, certificate: reference, identityEveryMs: everyMs = IDENTITY_EVERY_MS, log } = options;
   const first = await readIdentity(reference);
   const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   const connections = new Map<TLSSocket, Promise<void>>();
   const evict = (socket: TLSSocket) =>
-    socket.destroy(new RelpError(`connections hold more than ${HELD_BYTES_MAX} bytes, and this one holds most`));
+    socket.destroy(new RelpError(`connections buffer more than ${HELD_BYTES_MAX} bytes: closing the largest`));
   const intake = { append: options.append, budget: createMemoryBudget({ bytesMax: HELD_BYTES_MAX, evict }) };
   const server = createServer({
     ...tlsOptionsOf(first),
@@ -56,23 +56,24 @@ export async function listenForLines(options: LineServerOptions): Promise<LineSe
   });
   server.maxConnections = CONNECTIONS_MAX;
   server.on('drop', () => {
-    if (mayLog()) log.error(`senders are refused: there are ${CONNECTIONS_MAX} connections`);
+    if (mayLog()) log.error(`rejecting senders: the limit of ${CONNECTIONS_MAX} connections is reached`);
   });
   server.on('tlsClientError', (error, socket) => {
     const { authorizationError } = socket;
     // Node leaves the connection open after a handshake timeout.
     socket.destroy();
-    // Health checks connect, say nothing and go: there is no certificate that could be wrong.
+    // TCP health checks disconnect without a handshake (ECONNRESET), which is not worth a warning.
     const code = authorizationError ? String(authorizationError) : codeOf(error);
-    if (code !== 'ECONNRESET' && mayLog()) log.warn({ code }, 'a sender was refused: its certificate or TLS is wrong');
+    if (code !== 'ECONNRESET' && mayLog())
+      log.warn({ code }, 'rejected a sender: invalid certificate or TLS handshake');
   });
   server.on('secureConnection', (socket) => {
-    // Without it, an error of a connection that nobody reads at that moment would end the process.
+    // Without a listener, a socket error between reads would crash the process.
     socket.on('error', () => undefined);
     const served = takeLines(socket, intake)
       .catch((error: unknown) => {
         if (!GONE.includes(codeOf(error) ?? '') && mayLog())
-          log.error({ err: error }, 'a connection was closed: its lines are sent again');
+          log.error({ err: error }, 'closed a connection after an error: the sender will resend its lines');
         socket.destroy();
       })
       .finally(() => connections.delete(socket));
@@ -102,7 +103,7 @@ interface Intake {
   readonly budget: MemoryBudget<TLSSocket>;
 }
 
-/** Serves a connection until its end. What came together is stored together, and nothing more is read until then. */
+/** Serves a connection until it closes. Each chunk is stored before the next is read, which provides backpressure. */
 async function takeLines(socket: TLSSocket, intake: Intake): Promise<void> {
   const reader = createFrameReader();
   try {
@@ -118,7 +119,7 @@ async function takeLines(socket: TLSSocket, intake: Intake): Promise<void> {
   }
 }
 
-/** A function of its own, so that the frames are garbage while the connection waits. */
+/** A separate function, so that the frames can be garbage-collected while the connection is idle. */
 async function storeAndRespond(
   bytes: Buffer,
   { socket, reader, append, budget }: Intake & { readonly socket: TLSSocket; readonly reader: FrameReader },
@@ -134,7 +135,7 @@ async function storeAndRespond(
   return { isClosing: frames.some(({ command }) => command === 'close') };
 }
 
-/** Waits until a sender that does not read its responses has read them. */
+/** Waits until the socket's write buffer drains or the socket closes. */
 async function drained(socket: TLSSocket): Promise<void> {
   if (!socket.writableNeedDrain) return;
   await new Promise<void>((resolve) => {
@@ -146,14 +147,14 @@ async function drained(socket: TLSSocket): Promise<void> {
   });
 }
 
-/** Says that the connection ends, and ends it whatever the other side does. */
+/** Sends `serverclose`, and destroys the socket if the peer does not close in time. */
 function endConnection(socket: TLSSocket): void {
   if (socket.writable) socket.end(SERVER_CLOSES);
   const timer = setTimeout(() => socket.destroy(), END_MS_MAX);
   socket.once('close', () => clearTimeout(timer));
 }
 
-/** Of a sender that went away. It comes back with all that has no answer. */
+/** Error codes of an ordinary disconnect. The sender reconnects and resends unacknowledged lines. */
 const GONE = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'ERR_STREAM_PREMATURE_CLOSE'];
 
 function codeOf(error: unknown): string | undefined {

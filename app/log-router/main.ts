@@ -1,4 +1,4 @@
-/** The process of a log router. */
+/** Entry point of the log router. */
 
 import { logListening, runService } from '../platform/lifecycle.ts';
 import { readLogRouterConfig } from './config.ts';
@@ -18,7 +18,7 @@ await runService({
       log,
     });
     const stopSenders = await startSenders({ config, environment, queue, log });
-    // The balancer's health checks only see whether this port answers.
+    // Listen last, because the load balancer's health check only tests whether this port is open.
     const server = await listenForLines({
       host: config.LOG_ROUTER_LISTEN_HOST,
       port: config.LOG_ROUTER_PORT,

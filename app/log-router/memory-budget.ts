@@ -1,7 +1,7 @@
 /** Bounds the bytes that all connections of a router hold in memory. */
 
 export interface MemoryBudget<Connection> {
-  /** Sets what a connection holds now; 0 forgets it. Beyond the bound, the largest holders are evicted, possibly this one. */
+  /** Sets a connection's buffered bytes; 0 removes it. Over the limit, the largest holders are evicted, possibly this one. */
   hold(connection: Connection, bytes: number): void;
   /** Counts bytes that no eviction would free, until `work` settles. */
   pin(bytes: number, work: () => Promise<void>): Promise<void>;

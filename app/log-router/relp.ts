@@ -1,19 +1,19 @@
 /**
- * RELP, by which rsyslog sends lines and hears that they arrived. A frame is `NUMBER COMMAND LENGTH DATA` and a line end; its answer has its
- * number.
+ * Parses and acknowledges frames of RELP, rsyslog's Reliable Event Logging Protocol. A frame is
+ * `NUMBER COMMAND LENGTH DATA` followed by a newline. Its response carries the same number.
  * @see https://github.com/rsyslog/librelp/blob/master/doc/relp.html
  */
 
 export const FRAME_BYTES_MAX = 2 ** 20;
 const HEADER_BYTES_MAX = 64;
-/** Each piece costs far more memory than one byte, so a frame that trickles in is joined now and then. */
+/** Each Buffer has a fixed overhead, so the chunks of a slowly arriving frame are concatenated beyond this count. */
 const PIECES_MAX = 256;
 const HEADER = /^(\d{1,9}) ([a-z]{1,32}) (\d{1,9})$/;
 const SPACE = 0x20;
 const LINE_END = 0x0a;
 const OFFER = 'relp_version=0\nrelp_software=picl-idp\ncommands=syslog';
 
-/** What came is no RELP, or more than we take. */
+/** The input is not valid RELP, or exceeds a limit. */
 export class RelpError extends Error {
   override readonly name = 'RelpError';
 }
@@ -25,16 +25,16 @@ export interface RelpFrame {
 }
 
 export interface FrameReader {
-  /** Takes what came. @returns the frames that are whole by now @throws RelpError */
+  /** Consumes a chunk and returns the frames that it completes. @throws RelpError */
   read(bytes: Buffer): readonly RelpFrame[];
-  /** Bytes of a frame that is not whole yet. */
+  /** The number of bytes buffered for an incomplete frame. */
   heldBytes(): number;
 }
 
 export function createFrameReader(): FrameReader {
   let held: Buffer[] = [];
   let heldBytes = 0;
-  /** No frame can be whole before there are as many. */
+  /** The minimum number of buffered bytes before the next frame can be complete. */
   let neededBytes = 0;
   return {
     heldBytes: () => heldBytes,
@@ -47,7 +47,7 @@ export function createFrameReader(): FrameReader {
       }
       const all = held.length === 1 ? bytes : Buffer.concat(held);
       const { frames, end, needed } = framesIn(all);
-      // A copy: a view would keep the finished frames in memory, uncounted.
+      // Copy the remainder. A view would keep the parsed frames in memory without counting them.
       const rest = Buffer.from(all.subarray(end));
       held = rest.length === 0 ? [] : [rest];
       heldBytes = rest.length;
@@ -66,18 +66,18 @@ function framesIn(bytes: Buffer): { frames: readonly RelpFrame[]; end: number; n
     const { number, command, dataStart, dataBytes } = header;
     const end = dataStart + dataBytes;
     if (end >= bytes.length) return { frames, end: start, needed: end + 1 - start };
-    if (bytes[end] !== LINE_END) throw new RelpError(`a frame must end with a line end after ${dataBytes} bytes`);
+    if (bytes[end] !== LINE_END) throw new RelpError(`a frame must end with a newline after ${dataBytes} bytes`);
     frames.push({ number, command, data: bytes.subarray(dataStart, end) });
     start = end + 1;
   }
   return { frames, end: start, needed: 0 };
 }
 
-/** Reads up to the data. Undefined when that is not all there. */
+/** Parses a frame header. Returns undefined if it is incomplete. */
 function headerAt(bytes: Buffer, start: number) {
   let spaces = 0;
   let end = start;
-  // After the length a space follows, or the line end of a frame without data.
+  // The length is followed by a space, or by a newline if the frame has no data.
   while (end < bytes.length && bytes[end] !== LINE_END && (bytes[end] !== SPACE || spaces < 2)) {
     if (bytes[end] === SPACE) spaces += 1;
     end += 1;
@@ -89,11 +89,12 @@ function headerAt(bytes: Buffer, start: number) {
     throw new RelpError('a frame must begin with NUMBER COMMAND LENGTH');
   }
   const dataBytes = Number(length);
-  if (dataBytes > FRAME_BYTES_MAX) throw new RelpError(`a frame may have ${FRAME_BYTES_MAX} bytes, got ${dataBytes}`);
+  if (dataBytes > FRAME_BYTES_MAX)
+    throw new RelpError(`a frame may have at most ${FRAME_BYTES_MAX} bytes, got ${dataBytes}`);
   return { number, command, dataBytes, dataStart: dataBytes === 0 ? end : end + 1 };
 }
 
-/** The answer to a frame that was taken. */
+/** Builds the response to a processed frame. */
 export function answerTo({ number, command }: Pick<RelpFrame, 'number' | 'command'>): string {
   if (command === 'syslog') return `${number} rsp 6 200 OK\n`;
   if (command === 'close') return `${number} rsp 0\n`;
@@ -101,7 +102,7 @@ export function answerTo({ number, command }: Pick<RelpFrame, 'number' | 'comman
   return answer(number, `200 OK\n${OFFER}`);
 }
 
-/** Tells a sender that this connection ends. It sends what has no answer yet to the next one. */
+/** Announces that the server is closing the connection. The sender resends unacknowledged frames after reconnecting. */
 export const SERVER_CLOSES = '0 serverclose 0\n';
 
 function answer(number: string, text: string): string {

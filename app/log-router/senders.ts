@@ -1,4 +1,4 @@
-/** What becomes of the lines in the queue: each sender reads them all, at its own speed. */
+/** Starts the queue's consumers: OpenSearch, the S3 archive and CloudWatch. Each reads every line independently. */
 
 import { join } from 'node:path';
 import type { Environment } from '../platform/config.ts';
@@ -15,10 +15,10 @@ import { createDelivery } from './search/deliver.ts';
 import { createRefusedLines } from './search/refused-lines.ts';
 import { BULKS_MAX, sendToSearch } from './search/send-to-search.ts';
 
-/** Of lines that the search does not take while it takes others. */
+/** Size of the retry queue for lines that fail while OpenSearch accepts others. */
 const POSTPONED_BYTES_MAX = 2 ** 29;
 const POSTPONED_EVERY_MS = 5000;
-/** The next object of the archive is made of lines that stay in the queue. Others need room meanwhile. */
+/** Limits an archive object to this fraction of the queue, because its lines occupy the queue until it is uploaded. */
 const OBJECT_PART_MAX = 1 / 4;
 const LOOPBACK = ['127.0.0.1', '[::1]', 'localhost'];
 
@@ -29,7 +29,10 @@ interface SendersOptions {
   readonly log: Log;
 }
 
-/** Starts the senders that the settings ask for. @returns what ends them: what they have not finished is sent after the next start */
+/**
+ * Starts the configured senders.
+ * @returns a function that stops them. Unfinished work is resent after the next start.
+ */
 export async function startSenders({ config, environment, queue, log }: SendersOptions): Promise<() => Promise<void>> {
   const { LOG_ROUTER_NAME: name, LOG_ROUTER_QUEUE_FOLDER: folder, LOG_ROUTER_QUEUE_BYTES_MAX: queueBytes } = config;
   const ending = new AbortController();
@@ -53,10 +56,10 @@ export async function startSenders({ config, environment, queue, log }: SendersO
   const postpone = (lines: readonly LineToStore[]) => later.appendAgain(lines.map(({ source }) => source));
   const deliver = createDelivery({ client, refused, postpone, log });
   const toSearch = { ...common, client, deliver, daysKept: config.LOG_ROUTER_SEARCH_DAYS_KEPT };
-  // Whatever else happens than what a sender expects ends the process, and systemd starts it again.
+  // An unexpected error in a sender crashes the process, and systemd restarts it.
   const running = [
     sendToSearch({ ...toSearch, reader: search }),
-    // What is still not taken goes to the end of its own queue.
+    // Lines that fail again are appended to the postponed queue again.
     sendToSearch({ ...toSearch, reader: postponed, pauseMs: POSTPONED_EVERY_MS }),
   ];
   if (archive !== undefined && bucket !== undefined) {
@@ -81,12 +84,12 @@ export async function startSenders({ config, environment, queue, log }: SendersO
 
 async function openSearch({ LOG_ROUTER_SEARCH_URL: url, LOG_ROUTER_SEARCH_REGION: region }: LogRouterConfig) {
   const { protocol, hostname } = new URL(url);
-  // On this machine alone: a test's, or a box's.
+  // Requests are unsigned only for an OpenSearch on loopback, as in tests or on a box.
   const isOpen = protocol === 'http:' && LOOPBACK.includes(hostname);
   const sign = isOpen
     ? undefined
     : await createRequestSigner({ service: 'es', region, credentials: await findCredentials(), now: Date.now });
-  // One more than bulks, so that no call waits for another.
+  // One spare connection, so that no request waits for another.
   return createSearchClient({ url, sign, connectionsMax: BULKS_MAX + 1 });
 }
 

@@ -1,4 +1,4 @@
-/** `picl-idp logs` beside a service: finds the lines that it wrote on this machine. */
+/** The `picl-idp logs` commands that search log files on the local host. */
 
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -9,11 +9,11 @@ import type { LineSource } from './source.ts';
 export interface FilesOptions {
   /** Data folder of a box. */
   readonly data: string;
-  /** Folder of log files, in place of a box's own. */
+  /** Log directory to search instead of the box's. */
   readonly files?: string;
 }
 
-/** The command of a release, which knows no environments. */
+/** The variant of `logs` that ships in a release, without support for AWS environments. */
 export function logsCommand(): Command {
   return logsOf({
     find: findCommand().action((options: FindOptions & FilesOptions) => runFind(options, () => openFiles(options))),
@@ -21,27 +21,27 @@ export function logsCommand(): Command {
   });
 }
 
-/** @param others commands that its help lists before these */
+/** @param others subcommands to list before `find` and `tail` in the help */
 export function logsOf({ find, tail }: { find: Command; tail: Command }, ...others: readonly Command[]): Command {
-  const logs = new Command('logs').description('Finds lines that the service has logged, and follows them.');
+  const logs = new Command('logs').description('Searches and follows the service logs.');
   for (const command of [...others, find, tail]) logs.addCommand(command);
   return logs;
 }
 
 export function findCommand(): Command {
-  const find = new Command('find').description('Prints lines, the newest last.');
+  const find = new Command('find').description('Prints matching log lines, newest last.');
   return addFilesOptions(addLinesOptions(find, '1d').addOption(countOption()).addOption(maxOption()));
 }
 
 export function tailCommand(): Command {
-  const tail = new Command('tail').description('Prints lines as they come, until Ctrl-C.');
+  const tail = new Command('tail').description('Prints new log lines until Ctrl-C.');
   return addFilesOptions(addLinesOptions(tail, '1m'));
 }
 
 function addFilesOptions(command: Command): Command {
   return command
-    .option('--data <folder>', 'data folder of a box on this machine', 'data')
-    .option('--files <folder>', 'folder of log files, for example /var/log/picl-idp on a machine of AWS');
+    .option('--data <folder>', 'data folder of a box on this host', 'data')
+    .option('--files <folder>', 'log directory, for example /var/log/picl-idp on an EC2 instance');
 }
 
 export async function openFiles({ data, files = join(data, KEPT_LINES_FOLDER) }: FilesOptions): Promise<LineSource> {
@@ -59,7 +59,7 @@ export async function runFind(options: FindOptions, open: () => Promise<LineSour
   }
 }
 
-/** Follows until Ctrl-C, or until nobody reads what it prints. */
+/** Follows the logs until Ctrl-C, or until stdout is closed. */
 export async function runTail(options: LinesOptions, open: () => Promise<LineSource>): Promise<void> {
   const { printComing } = await import('./print.ts');
   const source = await open();
@@ -70,7 +70,7 @@ export async function runTail(options: LinesOptions, open: () => Promise<LineSou
   try {
     await printComing(source, options, { output: console, signal: ending.signal });
   } catch (error) {
-    // Ctrl-C also ends the session through which lines come.
+    // Ctrl-C also terminates the SSM session that carries the logs, so errors after it are expected.
     if (!ending.signal.aborted) throw error;
   } finally {
     process.off('SIGINT', end).off('SIGTERM', end);

@@ -1,28 +1,28 @@
-/** Which lines are looked for: the same question to files and to the search. */
+/** Log search criteria, with equivalent implementations for local files and OpenSearch. */
 
 import { LINE_FIELDS, OWN_FIELDS } from '../platform/log-fields.ts';
 import { fieldText } from '../platform/log-lines.ts';
 import { type Line, valueAt } from './line.ts';
 
 export interface Criteria {
-  /** Values that fields have, by the fields' names. */
+  /** Required field values, by field name. */
   readonly values: Readonly<Record<string, string>>;
-  /** Lines of a lower level are left out. */
+  /** Minimum log level. */
   readonly levelMin: number;
   /** ms since the epoch */
   readonly since: number;
-  /** Lines of work that took less are left out. */
+  /** Minimum duration, compared with a line's `ms` field. */
   readonly msMin?: number | undefined;
-  /** Each of these words stands in the message, a reason or an error. */
+  /** Words that must all occur in the message, reason or error. */
   readonly words?: string | undefined;
 }
 
-/** Fields that are searched by words. Stacks name files and functions, not what happened. */
+/** The fields for full-text search. Stack traces are excluded because they contain only file and function names. */
 const TEXT_FIELDS = Object.entries({ ...OWN_FIELDS, ...LINE_FIELDS })
   .filter(([name, { type }]) => type === 'text' && name !== 'err.stack')
   .map(([name]) => name);
 
-/** As the search's standard analyzer finds them. */
+/** Splits words like OpenSearch's standard analyzer. */
 const WORDS = new Intl.Segmenter('en', { granularity: 'word' });
 
 export function isWanted({ writtenAt, members }: Line, { values, levelMin, since, msMin, words }: Criteria): boolean {
@@ -39,7 +39,7 @@ function hasWords(members: Line['members'], words: string): boolean {
     .join('\n')
     .toLowerCase();
   const wanted = wordsOf(words.toLowerCase());
-  // Most lines lack even the letters, and splitting is slow.
+  // Check substrings first: most lines fail here, and word segmentation is slow.
   if (!wanted.every((word) => text.includes(word))) return false;
   const standing = new Set(wordsOf(text));
   return wanted.every((word) => standing.has(word));
@@ -49,7 +49,7 @@ function wordsOf(text: string): readonly string[] {
   return [...WORDS.segment(text)].filter(({ isWordLike }) => isWordLike).map(({ segment }) => segment);
 }
 
-/** The same question in the search's language. */
+/** Translates the criteria into an OpenSearch query. */
 export function queryOf({ values, levelMin, since, msMin, words }: Criteria) {
   const filter = [
     { range: { time: { gte: since, format: 'epoch_millis' } } },

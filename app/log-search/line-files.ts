@@ -1,4 +1,4 @@
-/** Lines in log files of this machine: those that a box keeps, or all below `/var/log/picl-idp`. */
+/** Searches local log files, such as a box's logs or those under `/var/log/picl-idp`. */
 
 import type { Stats } from 'node:fs';
 import { open, readdir, stat } from 'node:fs/promises';
@@ -10,12 +10,12 @@ import { type Criteria, isWanted } from './criteria.ts';
 import { type Line, valueAt } from './line.ts';
 import { byTime, type LineSource, type ValueCount } from './source.ts';
 
-/** `.json` in the archive. */
+/** Files from the S3 archive end in `.json`. */
 const LINE_FILES = /\.(log|json)$/;
 const READ_BYTES = 2 ** 20;
 const LOOK_EVERY_MS = 500;
 
-/** @throws Error when there is no such folder, or none of its files may be read */
+/** @throws Error if the directory is missing or unreadable */
 export async function openLineFiles(folder: string): Promise<LineSource> {
   await filesIn(folder);
   return {
@@ -58,7 +58,7 @@ async function newestIn(folder: string, criteria: Criteria): Promise<number | un
   });
   const files = [...(await filesSince(folder, criteria.since))];
   for (const { path, stats } of files.sort((one, other) => other.stats.mtimeMs - one.stats.mtimeMs)) {
-    // No line is younger than its file.
+    // A file cannot contain lines newer than its modification time.
     if (newestAt !== undefined && stats.mtimeMs < newestAt) break;
     await readFrom(path, { offset: 0, take });
   }
@@ -74,7 +74,7 @@ async function* followFiles(folder: string, criteria: Criteria, signal: AbortSig
       const offset = offsets.get(path) ?? 0;
       if (stats.size <= offset) continue;
       const take = wanted(criteria, (line) => lines.push(line));
-      // What stands behind the offset was written since the last look.
+      // Data after the offset was written since the last poll.
       const before = offset === 0 ? undefined : lookedAt;
       offsets.set(path, await readFrom(path, { offset, before, take }));
     }
@@ -92,15 +92,15 @@ function wanted(criteria: Criteria, take: (line: Line) => void): (line: Line) =>
 
 async function filesIn(folder: string): Promise<readonly string[]> {
   const names = await readdir(folder, { recursive: true }).catch((cause: unknown) => {
-    throw new Error(`${folder}: its log files cannot be read`, { cause });
+    throw new Error(`${folder}: cannot read the log files`, { cause });
   });
   return names.filter((name) => LINE_FILES.test(name)).map((name) => join(folder, name));
 }
 
-/** Files that were written to since then. */
+/** Lists the files modified at or after `since`. */
 async function filesSince(folder: string, since: number): Promise<readonly { path: string; stats: Stats }[]> {
   const paths = await filesIn(folder);
-  // One may be deleted just now, to make room.
+  // The cleaner may delete a file concurrently.
   const files = await Promise.all(
     paths.map(async (path) => ({ path, stats: await stat(path).catch(() => undefined) })),
   );
@@ -109,12 +109,12 @@ async function filesSince(folder: string, since: number): Promise<readonly { pat
 
 interface ReadOptions {
   readonly offset: number;
-  /** Time of a text that stands before the first line with a time. @default when the file was begun */
+  /** Timestamp for lines that precede the first timestamped line. @default the segment's start time */
   readonly before?: number | undefined;
   readonly take: (line: Line) => void;
 }
 
-/** Reads the lines that are complete. @returns where the next one begins */
+/** Reads all complete lines from the offset. @returns the offset of the next line */
 async function readFrom(path: string, { offset, before, take }: ReadOptions): Promise<number> {
   const parse = createLineParser(path, before ?? timeOfSegment(path) ?? 0);
   const splitter = createLineSplitter((text) => take(parse(text)));
@@ -132,9 +132,9 @@ async function readFrom(path: string, { offset, before, take }: ReadOptions): Pr
   }
 }
 
-/** Reads lines of JSON and of text. A text without a time was written after the line before it. */
+/** Parses JSON and plain-text lines. A line without a timestamp inherits the previous line's. */
 function createLineParser(path: string, begunAt: number): (text: string) => Line {
-  // On machines each role has a folder.
+  // On an instance, the directory is named for the role.
   const folder = basename(dirname(path));
   let before = begunAt;
   return (text) => {
@@ -147,7 +147,7 @@ function createLineParser(path: string, begunAt: number): (text: string) => Line
   };
 }
 
-/** Keeps the newest lines of many, which come in any order. */
+/** Collects the newest `linesMax` lines from unordered input. */
 function createNewest(linesMax: number) {
   let kept: Line[] = [];
   let total = 0;

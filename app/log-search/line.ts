@@ -1,4 +1,4 @@
-/** A line that was found, and how people read it. */
+/** The type of a log search result, and its formatting for a terminal. */
 
 import { fieldText, isMembers, LEVELS, type Members } from '../platform/log-lines.ts';
 import { escapeForTerminal } from '../platform/terminal-text.ts';
@@ -6,16 +6,16 @@ import { escapeForTerminal } from '../platform/terminal-text.ts';
 export interface Line {
   /** ms since the epoch */
   readonly writtenAt: number;
-  /** As it stands in its file, or in the search. */
+  /** The raw line from the file or from OpenSearch. */
   readonly text: string;
   readonly members: Members;
 }
 
-/** Plain information is not marked. */
+/** The `info` level has no label. */
 const LEVEL_NAMES = new Map(
   Object.entries(LEVELS).map(([name, level]) => [String(level), name === 'info' ? undefined : name.toUpperCase()]),
 );
-/** What stands before the fields, or says where the line came from. */
+/** Fields omitted from the `name=value` list: those printed separately, and origin metadata. */
 const LEFT_OUT = [
   ...['time', 'role', 'service', 'level', 'msg', 'err'],
   ...['id', 'pid', 'release', 'file', 'offset', 'boot', 'severity'],
@@ -23,7 +23,7 @@ const LEFT_OUT = [
 /** ASCII controls and line separators, which become a space. Other controls are escaped. */
 const SEPARATORS = /[[\p{Cc}&&\p{ASCII}]\p{Zl}\p{Zp}]+/gv;
 
-/** One line for a terminal: time (UTC), role, level unless it is plain information, message, fields. */
+/** Formats a line as time (UTC), role, level (except `info`), message and fields. */
 export function describeLine({ writtenAt, members }: Line): string {
   const { role, service, level, msg, err } = members;
   const time = new Date(writtenAt).toISOString().replace('T', ' ').replace('Z', '');
@@ -50,14 +50,14 @@ function valueText(value: unknown): string {
   return /[\s"]/.test(text) && typeof value === 'string' ? JSON.stringify(text) : text;
 }
 
-/** Without the stack, which `--json` shows. */
+/** Formats an error without its stack trace. `--json` shows the stack. */
 function errorText(err: unknown): unknown {
   if (typeof err !== 'object' || err === null) return err;
   const { type, message, code }: { type?: unknown; message?: unknown; code?: unknown } = err;
   return `${fieldText(type)}: ${fieldText(message)}${code === undefined ? '' : ` (${fieldText(code)})`}`;
 }
 
-/** The member of a field's name, in which dots lead into objects. */
+/** Returns the value at a dotted field path. */
 export function valueAt(members: Members, field: string): unknown {
   return field
     .split('.')

@@ -1,4 +1,4 @@
-/** The options of `picl-idp logs find` and `tail`, the same for a box and for an environment. */
+/** Options of `picl-idp logs find` and `tail`, shared by boxes and AWS environments. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { jsonOption, wholeUpTo } from '../operator/options.ts';
@@ -6,23 +6,23 @@ import { AGENT_FIELDS, LINE_FIELDS, type LogField, OWN_FIELDS } from '../platfor
 import { LEVELS } from '../platform/log-lines.ts';
 import type { Criteria } from './criteria.ts';
 
-/** The search gives no more at once. */
+/** OpenSearch's maximum result window. */
 const LINES_MAX = 10_000;
 const LINES = 200;
 const MS_MAX = 3_600_000;
-/** Services write no lines of lower levels. */
+/** Services do not log below `info`. */
 const LEVELS_ASKED = ['info', 'warn', 'error', 'fatal'] as const;
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** Options that name the value of a field. */
+/** Options that filter on a field's value. */
 const VALUES = [
-  { option: 'request', field: 'requestId', value: 'id', meaning: 'that one request caused, in every service' },
+  { option: 'request', field: 'requestId', value: 'id', meaning: 'for this request, across all services' },
   { option: 'uid', field: 'uid', value: 'id', meaning: 'about this account' },
   { option: 'errno', field: 'errno', value: 'number', meaning: 'with this error number, for example 201' },
-  { option: 'route', field: 'route', value: 'route', meaning: 'of this route, for example /v1/account/login' },
-  { option: 'role', field: 'role', value: 'role', meaning: 'of this role, for example webhead' },
-  { option: 'region', field: 'region', value: 'region', meaning: 'of this region, for example us-east-1' },
-  { option: 'machine', field: 'machine', value: 'id', meaning: 'of this machine, for example i-0123456789abcdef0' },
+  { option: 'route', field: 'route', value: 'route', meaning: 'for this route, for example /v1/account/login' },
+  { option: 'role', field: 'role', value: 'role', meaning: 'from this role, for example webhead' },
+  { option: 'region', field: 'region', value: 'region', meaning: 'from this region, for example us-east-1' },
+  { option: 'machine', field: 'machine', value: 'id', meaning: 'from this instance, for example i-0123456789abcdef0' },
 ] as const;
 
 export type LinesOptions = {
@@ -37,22 +37,20 @@ export type LinesOptions = {
 };
 
 export interface FindOptions extends LinesOptions {
-  /** Name of a field by whose values lines are counted. */
+  /** The field to group and count lines by. */
   readonly count?: string;
   readonly max: number;
 }
 
-/** @param since from when on, where nothing else is said: for example `1d` */
+/** @param since the default of `--since`, for example `1d` */
 export function addLinesOptions(command: Command, since: string): Command {
   for (const { option, value, meaning } of VALUES) command.option(`--${option} <${value}>`, `lines ${meaning}`);
   return command
-    .addOption(
-      new Option('--level <level>', 'lines of this level or a higher one').choices(LEVELS_ASKED).default('info'),
-    )
-    .option('--slower <ms>', 'lines of work that took so long, or longer', wholeUpTo(MS_MAX))
+    .addOption(new Option('--level <level>', 'minimum log level').choices(LEVELS_ASKED).default('info'))
+    .option('--slower <ms>', 'lines with a duration of at least this many ms', wholeUpTo(MS_MAX))
     .option('--text <words>', 'lines with all of these words in the message, a reason or an error')
     .addOption(
-      new Option('--since <time>', 'from when on: 30m, 2h, 3d, or a time as 2026-12-22T10:15Z')
+      new Option('--since <time>', 'start time: 30m, 2h, 3d, or a timestamp such as 2026-12-22T10:15Z')
         .argParser(readSince)
         .default(readSince(since), since),
     )
@@ -60,13 +58,16 @@ export function addLinesOptions(command: Command, since: string): Command {
 }
 
 export function countOption(): Option {
-  return new Option('--count <field>', 'how many lines each value of a field has, for example of role').argParser(
+  return new Option('--count <field>', 'count lines by the values of a field, for example role').argParser(
     readCountable,
   );
 }
 
 export function maxOption(): Option {
-  return new Option('--max <lines>', 'the newest lines, at most so many; with --count, the values with most lines')
+  return new Option(
+    '--max <lines>',
+    'maximum number of lines (the newest); with --count, of values (the most frequent)',
+  )
     .argParser(wholeUpTo(LINES_MAX))
     .default(LINES);
 }
@@ -80,7 +81,7 @@ export function criteriaOf(options: LinesOptions): Criteria {
   return { values: Object.fromEntries(values), levelMin: LEVELS[level], since, msMin: slower, words: text };
 }
 
-/** Fields of words have no values of their own. */
+/** Validates the `--count` field. Full-text and object fields cannot be aggregated. */
 function readCountable(name: string): string {
   const fields: Readonly<Record<string, LogField>> = { ...LINE_FIELDS, ...AGENT_FIELDS, ...OWN_FIELDS };
   const type = Object.hasOwn(fields, name) ? fields[name]?.type : undefined;
@@ -94,6 +95,7 @@ function readSince(text: string): number {
   const unitMs = UNIT_MS[unit];
   if (count !== undefined && unitMs !== undefined) return Date.now() - Number(count) * unitMs;
   const time = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number.NaN;
-  if (Number.isNaN(time)) throw new InvalidArgumentError('allowed: 30s, 30m, 2h, 3d, or a time as 2026-12-22T10:15Z.');
+  if (Number.isNaN(time))
+    throw new InvalidArgumentError('allowed: 30s, 30m, 2h, 3d, or a timestamp such as 2026-12-22T10:15Z.');
   return time;
 }

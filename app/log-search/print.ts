@@ -1,4 +1,4 @@
-/** Prints lines: for people, or for programs as they are. */
+/** Prints log search results as formatted text or raw JSON. */
 
 import type { Output } from '../operator/options.ts';
 import { escapeForTerminal } from '../platform/terminal-text.ts';
@@ -6,7 +6,7 @@ import { describeLine, type Line, withoutControls } from './line.ts';
 import { criteriaOf, type FindOptions, type LinesOptions } from './options.ts';
 import type { LineSource } from './source.ts';
 
-/** Fields that say where a line came from, whatever it tells. */
+/** The fields that identify a line's source. */
 const ORIGIN = ['role', 'region', 'machine'];
 
 export async function printFound(source: LineSource, options: FindOptions, output: Output): Promise<void> {
@@ -16,11 +16,11 @@ export async function printFound(source: LineSource, options: FindOptions, outpu
   if (total === 0) output.error(await describeNothing(source, options));
   else if (total > lines.length) {
     const since = new Date(options.since).toISOString();
-    output.error(`these are the newest ${lines.length} of ${total} lines since ${since}: --max shows more`);
+    output.error(`showing the newest ${lines.length} of ${total} lines since ${since}: use --max for more`);
   }
 }
 
-/** Prints until `signal` ends it. */
+/** Prints new lines until `signal` aborts. */
 export async function printComing(
   source: LineSource,
   options: LinesOptions,
@@ -51,11 +51,11 @@ async function printCounts(
   if (counts.length === 0) output.error(await describeNothing(source, options));
 }
 
-/** Tells a service without errors from one whose lines do not arrive. */
+/** Reports the source's newest line, so that the user can distinguish "no errors" from "no logs are arriving". */
 async function describeNothing(source: LineSource, options: FindOptions): Promise<string> {
   const origin = Object.entries(criteriaOf(options).values).filter(([field]) => ORIGIN.includes(field));
   const newestAt = await source.newestAt(Object.fromEntries(origin));
   const all = ['all lines', ...origin.map(([field, value]) => `${field} ${value}`)].join(', ');
-  const newest = newestAt === undefined ? 'there are none' : `the newest is of ${new Date(newestAt).toISOString()}`;
-  return `no such line since ${new Date(options.since).toISOString()}; of ${all}, ${newest}`;
+  const newest = newestAt === undefined ? 'there are none' : `the newest is from ${new Date(newestAt).toISOString()}`;
+  return `no matching lines since ${new Date(options.since).toISOString()}; of ${all}, ${newest}`;
 }

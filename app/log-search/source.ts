@@ -1,32 +1,32 @@
-/** Where lines are found: files on this machine, or the search of an environment. */
+/** The interface of a searchable log source: local files, or an environment's OpenSearch domain. */
 
 import type { Criteria } from './criteria.ts';
 import type { Line } from './line.ts';
 
 export interface FoundLines {
-  /** By time, the newest last. */
+  /** Sorted by time, newest last. */
   readonly lines: readonly Line[];
-  /** How many there are in all. */
+  /** The total number of matches. */
   readonly total: number;
 }
 
-/** How many lines have a value. */
+/** The number of lines with one value of a field. */
 export interface ValueCount {
   readonly value: string;
   readonly lines: number;
 }
 
 export interface LineSource {
-  /** Finds lines; when there are more than `linesMax`, the newest of them. */
+  /** Returns the newest `linesMax` matching lines. */
   find(criteria: Criteria, linesMax: number): Promise<FoundLines>;
-  /** Counts lines by the values of a field, those with most lines first. Lines without the field are left out. */
+  /** Counts lines by a field's value, most frequent first. Lines without the field are ignored. */
   count(
     criteria: Criteria,
     options: { readonly field: string; readonly valuesMax: number },
   ): Promise<readonly ValueCount[]>;
-  /** @returns when the newest line was written that has these values, in ms since the epoch, however old it is */
+  /** @returns the time of the newest line with these field values, in ms since the epoch, regardless of its age */
   newestAt(values: Criteria['values']): Promise<number | undefined>;
-  /** Gives lines as they come, each once, until `signal` ends it: first those since the time that the criteria name. */
+  /** Yields each matching line once, starting at `criteria.since`, until `signal` aborts. */
   follow(criteria: Criteria, signal: AbortSignal): AsyncIterable<readonly Line[]>;
   close(): Promise<void>;
 }

@@ -1,8 +1,8 @@
 /** The layers of the hot routes, in the order in which `npm run bench -- --layers` adds them to a bare server. */
 
-/** What every server of these routes needs. */
+/** The layers that any implementation of these routes needs. */
 const BASE = ['node:http', 'framework', 'response headers'] as const;
-/** What only our services add. The last layer is the real service, from the release's bundle. */
+/** The layers specific to our services. The last layer is the real service, from the release's bundle. */
 export const OUR_LAYERS = ['request id', 'metrics', 'draining hooks', 'logging', 'release'] as const;
 
 export const ROUTE_LAYERS = {

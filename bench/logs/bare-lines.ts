@@ -1,4 +1,7 @@
-/** What any log router has to do: lines appended to a file, and sent to the search in bulks. Nothing is received, parsed or read again. */
+/**
+ * Baseline worker for the log router: appends lines to a file and bulk-indexes them, without receiving, parsing or
+ * rereading them.
+ */
 
 import { open } from 'node:fs/promises';
 import { Pool } from 'undici';
@@ -11,7 +14,7 @@ export interface BareLines {
   readonly lines: number;
 }
 
-/** About as many as a router writes at once, and sends at once. */
+/** Roughly the router's batch sizes for writing and for indexing. */
 const WRITE_LINES = 128;
 const BULK_LINES = 2000;
 const CALLS = 4;

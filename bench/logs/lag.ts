@@ -1,4 +1,4 @@
-/** The row of the time from the moment when a service writes a log line to the moment when the search finds it. */
+/** The `logs.lag` benchmark: the delay from writing a log line until it is searchable in OpenSearch. */
 
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -16,35 +16,35 @@ import { startRouter } from './router.ts';
 const CORE = 0;
 const LINES_PER_SECOND = 2000;
 const LINES = 60_000;
-/** One of so many is looked for. */
+/** Every nth line is sampled. */
 const PROBE_EVERY = 40;
 const WRITE_EVERY_MS = 10;
 const LOOK_EVERY_MS = 100;
-/** About as long as a router gathers lines. */
+/** Roughly the router's batching delay. */
 const BULK_EVERY_MS = 250;
 const PART = 0.99;
 const INDEX = `picl-idp-lines-${new Date().toISOString().slice(0, 10).replaceAll('-', '.')}`;
 
 /**
- * Agent, router and the real search, on a machine that they share. The limit stands below the row: the same lines, sent to the search without
- * all that is before it.
+ * Runs an agent, a router and a real OpenSearch on one host. The details show the baseline: the same lines sent
+ * directly to OpenSearch.
  */
 export const logsLag: BenchRow = {
   name: 'logs.lag',
   bar: 10,
   atMost: true,
-  // Both need Java and Maven.
+  // Like Cassandra, OpenSearch needs Java and Maven.
   missing: missingForCassandra,
   run: async (bench) => {
     const searchUrl = await startSearch(bench);
     const write = await startPipeline(bench, searchUrl);
-    // The first lines warm up all that they pass.
+    // Warm up the pipeline.
     await measureLag(bench, { searchUrl, write, prefix: 'first', lines: LINES / 4 });
     const value = await measureLag(bench, { searchUrl, write, prefix: 'whole', lines: LINES });
     const bulks = sendBulks(searchUrl);
     const limit = await measureLag(bench, { searchUrl, write: bulks.write, prefix: 'bare', lines: LINES });
     await bulks.end();
-    const details = [`the search alone finds lines after ${limit.toFixed(1)} s`];
+    const details = [`lag of OpenSearch alone: ${limit.toFixed(1)} s`];
     return { value, limit: 1, ratio: value, unit: 's', details };
   },
 };
@@ -53,12 +53,12 @@ async function startSearch(bench: Workbench): Promise<string> {
   const { url, stop } = await startOpenSearch(join(bench.folder, 'search'));
   bench.atEnd(stop);
   await ask(`${url}/_index_template/picl-idp-lines`, 'PUT', linesTemplate({ machines: 1 }));
-  // An index that its first line makes cannot be searched for a moment.
+  // Create the index now, because an auto-created index is briefly unsearchable.
   await ask(`${url}/${INDEX}`, 'PUT', {});
   return url;
 }
 
-/** @returns what writes a line as a service does */
+/** @returns a function that writes a log line as a service would */
 async function startPipeline(bench: Workbench, searchUrl: string): Promise<(line: MadeLine) => void> {
   await unpackPrograms();
   const authority = await makeAuthority();
@@ -77,7 +77,7 @@ async function startPipeline(bench: Workbench, searchUrl: string): Promise<(line
   return ({ text }) => write(`${text}\n`);
 }
 
-/** Sends what was written to the search, as it is. */
+/** Sends lines directly to OpenSearch in periodic bulk requests. */
 function sendBulks(searchUrl: string) {
   let rows: string[] = [];
   const ending = new AbortController();
@@ -106,7 +106,7 @@ interface Load {
   readonly lines: number;
 }
 
-/** Writes lines at their pace, and looks for some of them until all are found. @returns seconds after which 99 % were found */
+/** Writes lines at a fixed rate, and polls until all sampled lines are found. @returns the p99 lag in seconds */
 async function measureLag(bench: Workbench, { searchUrl, write, prefix, lines }: Load): Promise<number> {
   const made = makeLines(prefix, bench.count(lines));
   const wanted = new Map<string, number>();
@@ -147,13 +147,13 @@ async function findIds(searchUrl: string, ids: readonly string[]): Promise<reado
   return (answer.hits?.hits ?? []).map(({ _id: id }) => id);
 }
 
-/** @throws when the status is not 200 */
+/** @throws on an unsuccessful status */
 async function ask(url: string, method: 'POST' | 'PUT', body: object | string): Promise<unknown> {
   const answer = await fetch(url, {
     method,
     headers: { 'content-type': 'application/json' },
     body: typeof body === 'string' ? body : JSON.stringify(body),
   });
-  if (!answer.ok) throw new Error(`the search answered with status ${answer.status}: ${await answer.text()}`);
+  if (!answer.ok) throw new Error(`OpenSearch responded with status ${answer.status}: ${await answer.text()}`);
   return answer.json();
 }

@@ -1,4 +1,6 @@
-/** Both ends of a log router in one process: agents that send lines, and a search that takes them all. */
+/**
+ * A worker that simulates both sides of a log router: the sending agents, and an OpenSearch that accepts every line.
+ */
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -9,18 +11,18 @@ import { makeLines } from './made-lines.ts';
 export interface LogLoad {
   readonly port: number;
   readonly identities: LogIdentities;
-  /** None: the search alone is started. */
+  /** With 0, the request only returns the fake OpenSearch's URL. */
   readonly lines: number;
 }
 
 export interface LogLoadReport {
   readonly searchUrl: string;
-  /** Lines from the first one sent to the last one found. */
+  /** Lines per second, from the first line sent to the last line indexed. */
   readonly perSecond: number;
 }
 
 const SENDERS = 8;
-/** As agents have it. */
+/** The same RELP window as real agents. */
 const WINDOW_LINES = 128;
 const LINE_END = 10;
 const STORED = '{"create":{"status":201}}';
@@ -69,7 +71,7 @@ answerRequests(async ({ port, identities, lines }: LogLoad): Promise<LogLoadRepo
   return { searchUrl, perSecond };
 });
 
-/** Resolves when so many more lines were found. */
+/** Resolves after this many more lines have been indexed. */
 function foundAfter(lines: number): Promise<void> {
   const wanted = found + lines;
   return new Promise((resolve) => {

@@ -1,12 +1,12 @@
-/** Log lines as a busy machine sends them. */
+/** Generates sample log lines like those of a busy webhead. */
 
 export interface MadeLine {
   readonly id: string;
-  /** What the service wrote. */
+  /** The line as JSON. */
   readonly text: string;
 }
 
-/** @param prefix of ids: no two lines of a row may have the same */
+/** @param prefix the id prefix, which must be unique within a benchmark */
 export function makeLines(prefix: string, count: number): readonly MadeLine[] {
   const time = new Date().toISOString();
   return Array.from({ length: count }, (_, index) => {

@@ -1,4 +1,4 @@
-/** The log router of a row. */
+/** Starts a log router for a benchmark. */
 
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -9,12 +9,12 @@ import type { Workbench } from '../workbench.ts';
 
 interface RouterOptions {
   readonly searchUrl: string;
-  /** How settings refer to its secret. */
+  /** Reference to the secret that holds the router's certificate. */
   readonly certificate: string;
   readonly core: number;
 }
 
-/** @returns its port */
+/** @returns the router's RELP port */
 export async function startRouter(bench: Workbench, { searchUrl, certificate, core }: RouterOptions): Promise<number> {
   const settings = logRouterSettings({ certificate, queueFolder: join(bench.folder, 'queues'), searchUrl });
   const router = manageProcess(bench, 'the log router', (output) =>

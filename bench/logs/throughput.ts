@@ -1,4 +1,4 @@
-/** The row of log routers: lines from agents into the search, through the queue on disk. */
+/** The `logs.throughput` benchmark: lines per second from agents through the router's disk queue to OpenSearch. */
 
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -13,8 +13,8 @@ const LINES = 20_000;
 const ROUNDS = 7;
 
 /**
- * One router on one core. The limit is the same lines appended to a file and sent in bulks, on that core. A region writes 2,000 lines a second at
- * most, a tenth of what the bar asks for.
+ * Runs one router on one core. The baseline appends the same lines to a file and bulk-indexes them on that core. A
+ * region logs at most 2,000 lines per second, a tenth of the target.
  */
 export const logsThroughput: BenchRow = {
   name: 'logs.throughput',

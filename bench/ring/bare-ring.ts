@@ -1,4 +1,4 @@
-/** A ring's own limit, without our code: statements sent by the plain driver, in a process of its own. */
+/** Baseline worker for Cassandra: executes statements with the plain driver. */
 
 import cassandra from 'cassandra-driver';
 import { ringLoginSchema } from '../../app/operator/cluster/logins.ts';
@@ -7,23 +7,23 @@ import type { RingSettings } from '../../app/storage/cassandra/driver.ts';
 import type { Values } from '../../app/storage/cassandra/ring-client.ts';
 import { answerRequests } from '../answer-requests.ts';
 
-/** How sure a statement's answer must be. */
+/** A consistency level, as the driver names it. */
 type Consistency = 'localQuorum' | 'eachQuorum' | 'all' | 'serial' | 'localSerial';
 
 export interface BareStatement {
   readonly cql: string;
   readonly parameters: Values;
   readonly consistency: Consistency;
-  /** Of a conditional statement, which must be applied. */
+  /** Set for a conditional write (LWT), which must be applied. */
   readonly serialConsistency?: Consistency;
 }
 
-/** Statements of one step are sent at once; each step waits for the one before. */
+/** Steps run in order. The statements within a step run concurrently. */
 export type Sequence = readonly (readonly BareStatement[])[];
 
 export type BareRingWork =
   | { readonly kind: 'connect'; readonly settings: RingSettings }
-  /** Runs sequences in turn, again and again, for so long. */
+  /** Runs the sequences round-robin for `ms`. */
   | { readonly kind: 'repeat'; readonly sequences: readonly Sequence[]; readonly inFlight: number; readonly ms: number }
   /** Runs each sequence once. */
   | { readonly kind: 'once'; readonly sequences: readonly Sequence[]; readonly inFlight: number };

@@ -1,11 +1,11 @@
-/** Creations asked of a dbwriter as webheads ask, by a process of its own. */
+/** A worker that sends `createAccount` commands to a dbwriter, as webheads do. */
 
 import { answerRequests } from '../answer-requests.ts';
 import { createAll } from './create.ts';
 
 export interface CreateLoad {
   readonly url: string;
-  /** Reference to what calls are signed with. */
+  /** Reference to the secret that signs the calls. */
   readonly secret: string;
   readonly creations: number;
   readonly inFlight: number;

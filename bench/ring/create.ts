@@ -1,4 +1,4 @@
-/** Asking a dbwriter for accounts. */
+/** Creates accounts by calling a dbwriter directly. */
 
 import { readPairSecrets } from '../../app/platform/secrets.ts';
 import { createServiceCaller } from '../../app/platform/service-call/caller.ts';
@@ -10,7 +10,7 @@ import { newCreation } from './creations.ts';
 
 const CALL_MS_MAX = 10_000;
 
-/** Makes so many accounts. @throws when one is not made. */
+/** Creates `creations` accounts. @throws if any creation fails. */
 export async function createAll({
   url,
   secret,
@@ -26,7 +26,7 @@ export async function createAll({
   const worker = async () => {
     for (let input = inputs.pop(); input !== undefined; input = inputs.pop()) {
       const created = await createAccount(input);
-      if (created.outcome !== 'created') throw new Error(`a creation must end as created, got ${created.outcome}`);
+      if (created.outcome !== 'created') throw new Error(`expected the outcome "created", got ${created.outcome}`);
       sessions.push({ email: input.email, sessionToken: created.session.sessionToken });
     }
   };

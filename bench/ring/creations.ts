@@ -1,4 +1,4 @@
-/** Creations of accounts: what a webhead asks of a dbwriter for each, and the statements that the ring is asked for it. */
+/** Builds `createAccount` inputs, and records the CQL statements that the command executes. */
 
 import { randomBytes } from 'node:crypto';
 import { pino } from 'pino';
@@ -11,16 +11,16 @@ import { createCassandraStore } from '../../app/storage/cassandra/store.ts';
 import type { CommandInput } from '../../app/storage/commands/table.ts';
 import type { BareStatement, Sequence } from './bare-ring.ts';
 
-/** More than one recording ever asks. */
+/** Higher than any recording needs. */
 const UNLIMITED = 1_000_000;
 
-/** A creation by a client that takes the keys of its account at once, as browsers do. The password is stretched already. */
+/** Builds a sign-up that also requests keys, as browsers do. The password is already hashed. */
 export function newCreation(): CommandInput<'createAccount'> {
   const hex = (bytes: number) => randomBytes(bytes).toString('hex');
   return {
     email: `bench-${hex(8)}@example.org`,
     password: { authSalt: hex(32), verifierVersion: 2, verifyHash: hex(32), wrapwrapKey: hex(32) },
-    // Without a mail, which is no work of the store.
+    // Skips the verification email, which is not store work.
     preVerified: true,
     wantsKeys: true,
     mail: {},
@@ -29,8 +29,9 @@ export function newCreation(): CommandInput<'createAccount'> {
 }
 
 /**
- * Records what the dbwriter's own command asks of a ring that has no account of the e-mail yet. Nothing is sent.
- * @param options.region the dbwriter's.
+ * Records the statements that the real `createAccount` command executes for a new email address, without a Cassandra
+ * connection.
+ * @param options.region the dbwriter's region.
  */
 export function createRecorder({
   region,
@@ -65,12 +66,12 @@ export function createRecorder({
   });
   return async () => {
     const { outcome } = await commands.createAccount(newCreation());
-    if (outcome !== 'created') throw new Error(`a recorded creation must end as created, got ${outcome}`);
+    if (outcome !== 'created') throw new Error(`expected the outcome "created" while recording, got ${outcome}`);
     return recorder.take();
   };
 }
 
-/** A client that records statements. Statements sent before an earlier one is answered belong to the same step. */
+/** A fake client that records statements. Concurrent statements are grouped into one step. */
 function recordingClient(regions: readonly string[]): { client: RingClient; take: () => Sequence } {
   let steps: BareStatement[][] = [];
   let current: BareStatement[] | undefined;

@@ -1,4 +1,4 @@
-/** Rows over the ring: the time until it is ready, and the rates of services against those of the plain driver. */
+/** Cassandra benchmarks: cluster startup time, and service throughput compared with the plain driver. */
 
 import { availableParallelism } from 'node:os';
 import { normalizeEmail } from '../../app/accounts/email-address.ts';
@@ -19,13 +19,13 @@ const CORES = availableParallelism();
 const ROUNDS = 9;
 const SIGNERS = 40;
 const SIGNERS_AT_ONCE = 4;
-/** What is in flight, of polls and of pairs of reads alike. */
+/** Concurrency of both the polls and the baseline's reads. */
 const POLLS_IN_FLIGHT = 16 * CORES;
 const POLL_MS = 1500;
 const POLL_WARM_UP_MS = 8000;
 const CREATIONS = 200;
 const CREATIONS_IN_FLIGHT = 16;
-/** A ring whose Java is cold answers fewer in time: so many are in flight in each of the first rounds. */
+/** Concurrency of the warm-up rounds. It ramps up because cold JVMs time out under full load. */
 const WARM_UPS_IN_FLIGHT = [2, 4, 8, CREATIONS_IN_FLIGHT];
 
 const missing = () => (hasRing() ? [] : missingForRing());
@@ -34,14 +34,15 @@ export const ringReady: BenchRow = {
   name: 'ring.ready',
   bar: 90,
   atMost: true,
-  missing: () => (hasRing() ? ['a ring that is still to start: PICL_IDP_RING names one that runs'] : missingForRing()),
+  missing: () =>
+    hasRing() ? ['a cluster to start: PICL_IDP_RING names one that is already running'] : missingForRing(),
   run: async () => {
     const { readySeconds } = await useSharedRing();
     return { value: readySeconds, limit: 1, ratio: readySeconds, unit: 's' };
   },
 };
 
-/** A webhead's polls, against the two reads of each: of the session, and of its account. */
+/** Status polls through a webhead, compared with their two raw reads: the session and its account. */
 export const cassandraStatusPoll: BenchRow = {
   name: 'cassandra.status.poll',
   bar: 0.85,
@@ -80,7 +81,7 @@ function pollSequence(storedId: string, normalizedEmail: string): Sequence {
   ];
 }
 
-/** A dbwriter's creations, with a session and keys to fetch, against the statements that it sends for them. */
+/** Account creation through a dbwriter, with a session and a key fetch token, compared with its raw statements. */
 export const cassandraCreate: BenchRow = {
   name: 'cassandra.create',
   bar: 0.7,
@@ -114,12 +115,12 @@ export const cassandraCreate: BenchRow = {
   },
 };
 
-/** With the reference to what webheads sign their calls with. */
+/** Returns the dbwriter's URL and a reference to the secret that webheads sign calls with. */
 function dbwriterOf(services: Services): { readonly url: string; readonly secret: string } {
   return { url: services.url('dbwriter'), secret: services.secrets.webheadToDbwriter };
 }
 
-/** The region that is measured, and all that serve. */
+/** Returns the region under test and all serving regions. */
 function placeOf({ description }: Ring): { region: string; regions: readonly string[] } {
   const regions = description.regions.filter(({ holds }) => holds === 'everything').map(({ name }) => name);
   return { region: regions[0] ?? '', regions };

@@ -1,4 +1,7 @@
-/** The ring that several rows use: started by the first of them, and ended with the benchmark, unless it was there before. */
+/**
+ * The Cassandra cluster that benchmarks share. It starts on first use and stops with the run, unless it was already
+ * running.
+ */
 
 import { fetchCassandra } from '../../tools/cassandra/jars.ts';
 import type { Ring } from '../../tools/prove/ring/ring.ts';
@@ -6,13 +9,13 @@ import { startRing, useRing } from '../../tools/prove/ring/use-ring.ts';
 
 interface SharedRing {
   readonly ring: Ring;
-  /** From nothing but the jars to a ring with roles, keyspaces and tables. */
+  /** Time to start the cluster and create its roles, keyspaces and tables, excluding the download. */
   readonly readySeconds: number;
 }
 
 let shared: Promise<SharedRing> | undefined;
 
-/** A folder that PICL_IDP_RING names has a ring that runs already. */
+/** PICL_IDP_RING names the directory of a cluster that is already running. */
 export const hasRing = () => process.env['PICL_IDP_RING'] !== undefined;
 
 export function useSharedRing(): Promise<SharedRing> {

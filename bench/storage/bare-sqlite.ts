@@ -1,4 +1,7 @@
-/** A disk's own limit, without the service: the same records in the same transactions, tables and pragmas, by plain statements. */
+/**
+ * Baseline worker for the storage service: writes the same records directly to SQLite, with the same tables, pragmas
+ * and transactions.
+ */
 
 import type { DatabaseSync } from 'node:sqlite';
 import { openRecords } from '../../app/syncstorage/store/database.ts';
@@ -7,10 +10,10 @@ import { type MadeRecord, makeRecords } from './records.ts';
 
 export interface BareStorageWork {
   readonly file: string;
-  /** Each has a collection of so many records, which are written in one transaction. One file has always the same. */
+  /** Each user's `records` records are written in one transaction. Both counts must stay the same for a given file. */
   readonly users: number;
   readonly records: number;
-  /** Writes the users' records again and again for so long; unset: once. */
+  /** Rewrites the records for this long. If unset, writes them once. */
   readonly ms?: number;
 }
 

@@ -1,4 +1,4 @@
-/** Requests of single users to a storage service under measurement. */
+/** Sends individual users' requests to the storage service under test. */
 
 import { Agent, request as httpRequest } from 'node:http';
 import type { StorageService } from './environment.ts';
@@ -13,7 +13,7 @@ export interface UserCall {
 export interface Response {
   readonly status: number;
   readonly bytes: number;
-  /** The first part of the body: all of a short one. */
+  /** The start of the response body, or all of it if it is short. */
   readonly start: string;
   readonly nextOffset: string | undefined;
 }

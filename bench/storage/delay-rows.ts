@@ -1,4 +1,4 @@
-/** The row that shows for how long the most expensive requests of one user delay another user. */
+/** Benchmarks how long the most expensive requests of one user delay another user. */
 
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';

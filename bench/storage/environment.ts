@@ -1,4 +1,4 @@
-/** A storage service with a store of its own, and users whose requests are signed. */
+/** Starts a storage service with a seeded database, and signs requests for its users. */
 
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -14,17 +14,17 @@ import { createDataFolder, type Services, startServices } from '../services.ts';
 import type { Workbench } from '../workbench.ts';
 import { fillRecords } from './fill-records.ts';
 
-/** Longer than any row takes. */
+/** Longer than any benchmark. */
 const TOKEN_SECONDS = 86_400;
 const SALT = 'a1b2c3';
 const NONCE = 'j4h3g2';
 
 export interface StorageService {
   readonly url: string;
-  /** Of the records. */
+  /** Path of the records database. */
   readonly file: string;
   readonly services: Services;
-  /** Signs a request for what is below a user's endpoint. */
+  /** Signs a request. `path` is relative to the user's endpoint. */
   request(
     method: 'GET' | 'POST' | 'DELETE',
     uid: number,
@@ -42,7 +42,7 @@ interface StorageOptions {
   readonly reportsDelay?: boolean;
 }
 
-/** Starts a service whose store holds so many users, numbered from 1. */
+/** Starts a storage service with seeded users, numbered from 1. */
 export async function startStorage(
   bench: Workbench,
   { users, recordsEach, fill, reportsDelay = false }: StorageOptions,

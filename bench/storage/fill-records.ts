@@ -1,9 +1,9 @@
-/** Fills a store with users of some years: for measurements of large ones. */
+/** Bulk-loads Sync records of long-time users, for benchmarks of large databases. */
 
 import { openRecords } from '../../app/syncstorage/store/database.ts';
 import { COLLECTION_NAMES, makeRecords } from './records.ts';
 
-/** Most of what people have is history, then bookmarks. */
+/** Each collection's share of a typical user's records. */
 const SHARES: Readonly<Record<string, number>> = { history: 0.7, bookmarks: 0.2, passwords: 0.05, forms: 0.05 };
 const BATCH_RECORDS = 10_000;
 const USERS_A_TRANSACTION = 50;
@@ -11,7 +11,7 @@ const USERS_A_TRANSACTION = 50;
 const FINISH =
   'COMMIT; PRAGMA synchronous = FULL; INSERT OR REPLACE INTO probe (id, filler) VALUES (1, randomblob(16)); PRAGMA wal_checkpoint(TRUNCATE)';
 
-/** Nothing of it is durable before it ends. */
+/** The data is not durable until this function returns. */
 export function fillRecords(
   file: string,
   { users, recordsEach }: { readonly users: number; readonly recordsEach: number },
@@ -39,7 +39,10 @@ export function fillRecords(
   database.close();
 }
 
-/** Adds a collection as batches of 10,000 leave it: each batch has one time. Every other record has no sortindex. */
+/**
+ * Adds a collection as if uploaded in batches of 10,000, with one timestamp per batch. Every second record has no
+ * sortindex.
+ */
 export function fillCollection(
   file: string,
   { uid, name, records }: { readonly uid: number; readonly name: string; readonly records: number },

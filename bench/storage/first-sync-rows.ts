@@ -1,4 +1,4 @@
-/** Rows of first syncs: somebody with much to upload, and how the others fare meanwhile. */
+/** Benchmarks of a large first sync: its duration, its memory use, and the delay that it causes for other users. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { type BenchRow, median } from '../bench-row.ts';
@@ -14,7 +14,7 @@ const ROUNDS = 3;
 const SYNCS_AT_ONCE = 10;
 const MEMORY_EVERY_MS = 50;
 
-/** Against the same records in bare SQLite. */
+/** Compares the upload time with writing the same records directly to SQLite. */
 export const storageFirstSync: BenchRow = {
   name: 'storage.first-sync',
   bar: 4,
@@ -43,14 +43,14 @@ export const storageFirstSync: BenchRow = {
       ratio: median(seen.map(({ value, limit }) => value / limit)),
       unit: 's',
       details: [
-        `others waited for up to ${middle('uploadStop').toFixed(0)} ms meanwhile`,
-        `all read in one answer: ${middle('readSeconds').toFixed(1)} s, others waited for up to ${middle('readStop').toFixed(0)} ms`,
+        `longest event loop delay during the upload: ${middle('uploadStop').toFixed(0)} ms`,
+        `download in one response: ${middle('readSeconds').toFixed(1)} s, longest event loop delay ${middle('readStop').toFixed(0)} ms`,
       ],
     };
   },
 };
 
-/** The most that the service had while people synced for the first time, all at once. */
+/** Peak memory during simultaneous first syncs. */
 export const storageMemory: BenchRow = {
   name: 'storage.memory',
   bar: 90,

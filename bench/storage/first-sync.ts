@@ -1,4 +1,4 @@
-/** A device that uploads all it has, as Firefox does after a sign-in, and another that reads it. */
+/** Simulates a first sync: one device uploads all its records, and another downloads them. */
 
 import { LIMITS } from '../../app/syncstorage/limits.ts';
 import type { StorageService } from './environment.ts';
@@ -6,7 +6,7 @@ import { makeRecords } from './records.ts';
 
 const COLLECTION = '/storage/history';
 
-/** The bodies of a user's uploads. */
+/** Builds the request bodies that upload this many records. */
 export function uploadsOf(records: number): readonly string[] {
   const bodies: string[] = [];
   for (let from = 0; from < records; from += LIMITS.max_post_records)
@@ -14,7 +14,7 @@ export function uploadsOf(records: number): readonly string[] {
   return bodies;
 }
 
-/** Uploads in batches as large as they may be. */
+/** Uploads the bodies in batches of the maximum size. */
 export async function uploadAll(service: StorageService, uid: number, bodies: readonly string[]): Promise<void> {
   const uploadsInBatch = LIMITS.max_total_records / LIMITS.max_post_records;
   let batch = 'true';
@@ -22,12 +22,12 @@ export async function uploadAll(service: StorageService, uid: number, bodies: re
     const isLast = (index + 1) % uploadsInBatch === 0 || index === bodies.length - 1;
     const path = `${COLLECTION}?batch=${batch}${isLast ? '&commit=true' : ''}`;
     const answer = JSON.parse(await ask(service, 'POST', { uid, path, body })) as { batch: string; success: string[] };
-    if (answer.success.length === 0) throw new Error('an upload was refused');
+    if (answer.success.length === 0) throw new Error('an upload was rejected');
     batch = isLast ? 'true' : encodeURIComponent(answer.batch);
   }
 }
 
-/** Reads everything in one answer, as phones do. @returns its size */
+/** Downloads all records in one response, as mobile clients do. @returns the response size */
 export async function readAll(service: StorageService, uid: number): Promise<number> {
   return (await ask(service, 'GET', { uid, path: `${COLLECTION}?full=1` })).length;
 }
@@ -45,6 +45,6 @@ async function ask(
     body: body ?? null,
   });
   const text = await answer.text();
-  if (!answer.ok) throw new Error(`${method} ${path} was answered ${answer.status} ${text}`);
+  if (!answer.ok) throw new Error(`${method} ${path} responded with ${answer.status} ${text}`);
   return text;
 }

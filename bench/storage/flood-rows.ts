@@ -1,4 +1,4 @@
-/** The row that shows the storage service's peak memory under clients that send too much, stall, or never read. */
+/** Benchmarks the storage service's peak memory under clients that send too much, stall, or never read. */
 
 import { readFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';

@@ -1,4 +1,4 @@
-/** The row that shows whether reading a list takes time in proportion to its length. */
+/** Benchmarks whether reading a list takes time in proportion to its length. */
 
 import { type BenchRow, median } from '../bench-row.ts';
 import { cpuTimeOf } from '../processor-time.ts';

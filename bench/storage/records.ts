@@ -1,13 +1,13 @@
-/** Records as Firefox uploads them: sealed, so that nothing in them repeats. */
+/** Generates Sync records that resemble Firefox's encrypted, incompressible payloads. */
 
 import { createHash } from 'node:crypto';
 
-/** A bookmark or an entry of the history takes 0.3 to 1.0 KB. */
+/** A bookmark or history record is 0.3 to 1.0 KB. */
 const SEALED_BYTES_MIN = 144;
 const SEALED_BYTES_SPREAD = 480;
 const DIGEST_BYTES = 64;
 
-/** Those of a Firefox that syncs all kinds of data. */
+/** The collections of a Firefox that syncs every data type. */
 export const COLLECTION_NAMES = [
   'history',
   'bookmarks',
@@ -27,7 +27,7 @@ export interface MadeRecord {
   readonly sortindex: number;
 }
 
-/** The same for a number, each time. */
+/** Deterministic: the same number always gives the same record. */
 function makeRecord(number: number): MadeRecord {
   const seed = digest(`record ${number}`);
   const length = SEALED_BYTES_MIN + (seed.readUInt16LE(0) % SEALED_BYTES_SPREAD);

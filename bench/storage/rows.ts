@@ -1,4 +1,4 @@
-/** Rows of the storage service under what devices ask all day. */
+/** Benchmarks of the storage service's everyday reads and writes. */
 
 import { alternate, type BenchResult, type BenchRow } from '../bench-row.ts';
 import type { ReadyRequest } from '../generator.ts';
@@ -13,13 +13,13 @@ const BATCH_RECORDS = 100;
 const FEW = 10;
 const MANY = 1000;
 const RECORDS_EACH = 1000;
-/** What a device has to upload after some pages were visited. */
+/** The size of a typical incremental upload, after visiting a few pages. */
 const NEWS_RECORDS = 10;
 const CONNECTIONS = 10;
 const ROUNDS = 9;
 const SLICE_MS = 700;
 
-/** For `shared`: rows that only need some users have them in common. */
+/** A named factory, so that benchmarks can reuse the service through `bench.shared`. */
 const startWithUsers = (bench: Workbench) =>
   startStorage(bench, { users: bench.count(USERS), recordsEach: BATCH_RECORDS });
 
@@ -36,7 +36,9 @@ export const storageWrite: BenchRow = {
   },
 };
 
-/** The request that each sync begins with, against a bare route with the same answer, one process each. */
+/**
+ * Compares `info/collections`, the first request of every sync, with a plain Fastify route. Each runs in one process.
+ */
 export const storageRead: BenchRow = {
   name: 'storage.read',
   bar: 0.45,
@@ -50,7 +52,7 @@ export const storageRead: BenchRow = {
   },
 };
 
-/** Look-ups and small uploads with a thousand users against ten. */
+/** Reads and small uploads with a thousand users, compared with ten. */
 export const storageGrowth: BenchRow = {
   name: 'storage.growth',
   bar: 0.9,
@@ -62,7 +64,7 @@ export const storageGrowth: BenchRow = {
       const [looks, news] = [lookUps(service, users), uploads(service, users, NEWS_RECORDS)];
       const meter = meterProcessors(service.services);
       const both = async () => 2 / (1 / (await ask(bench, looks, meter)) + 1 / (await ask(bench, news, meter)));
-      // Each user once, whose token is checked and whose news are new then.
+      // Warm up every user: their first requests verify the token and insert new records.
       for (const asked of [looks, news])
         for (let answered = 0; answered < users; ) answered += (await ask(bench, asked)) * (bench.ms(SLICE_MS) / 1000);
       return { both, meter };
@@ -105,7 +107,7 @@ async function against(
   return { ...figures, processorMs: meter.perRequest() };
 }
 
-/** @returns answers a second */
+/** @returns responses per second */
 async function ask(bench: Workbench, { url, method, ready }: Asked, meter?: ProcessorMeter): Promise<number> {
   const generator = bench.shared(startGenerator);
   const load = { url, method, ready, path: '', signers: [], connections: CONNECTIONS, ms: bench.ms(SLICE_MS) };

@@ -1,4 +1,4 @@
-/** A machine's own limit, without the service: the same assertions verified, one after the other, by our code or by Mozilla's library. */
+/** Baseline worker for the token server: verifies assertions sequentially, with our code or with Mozilla's library. */
 
 import { registerHooks } from 'node:module';
 import { join } from 'node:path';
@@ -11,12 +11,12 @@ export interface Verification {
   readonly by: 'us' | 'library';
   readonly assertions: readonly string[];
   readonly audience: string;
-  /** What the issuer publishes. */
+  /** The issuer's BrowserID support document. */
   readonly document: Readonly<Record<string, unknown>>;
   readonly ms: number;
 }
 
-/** The library is published without these files, which are built from its parts. */
+/** The published library lacks its built `libs/` bundles, so they resolve to this replacement. */
 const LIBS = join(import.meta.dirname, '../../test/support/browserid-crypto-libs.cjs');
 registerHooks({
   resolve: (specifier, context, next) => next(/\/libs\/(?:all|minimal)$/.test(specifier) ? LIBS : specifier, context),
@@ -33,7 +33,7 @@ async function verifyFor({ by, assertions, audience, document, ms }: Verificatio
     const { userKey } = attestedUser(backed, { audience, now: Date.now() });
     const { certificate, assertion: own } = backed;
     if (!check({ certificate: certificate.signed, assertion: own.signed, issuerKeys, userKey }))
-      throw new Error('a good assertion was refused');
+      throw new Error('a valid assertion was rejected');
   };
   const startedAt = performance.now();
   let count = 0;

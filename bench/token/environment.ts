@@ -1,4 +1,4 @@
-/** Token servers over stores that are filled already, and users who ask them: nothing is written, so there is no dbwriter. */
+/** Starts token servers on seeded stores and builds their load. The requests only read, so no dbwriter runs. */
 
 import { join } from 'node:path';
 import type { Load } from '../generator.ts';
@@ -9,14 +9,14 @@ import type { Verification } from './bare-verification.ts';
 import { AUDIENCE, CLIENT_STATE, fillUsers, NODE, startIssuer } from './users.ts';
 
 const FEW = 1000;
-/** Users who ask, spread over all. */
+/** The number of users who send requests, spread across all users. */
 const ASKING = 500;
 const CONNECTIONS = 16;
 
 interface ServerOptions {
-  /** In the store. @default 1000 */
+  /** The number of users in the store. @default 1000 */
   readonly users?: number;
-  /** The one core of the server and its threads; unset: all of them. */
+  /** Pins the server to this core. @default all cores */
   readonly core?: number | undefined;
   /** Needed for `loopDelay`. It costs the server a timer every millisecond. @default false */
   readonly reportsDelay?: boolean;
@@ -26,19 +26,19 @@ export interface TokenServer {
   readonly url: string;
   readonly services: Services;
   readonly sqliteFile: string;
-  /** What asks it for tokens. */
+  /** Builds a load of token requests. */
   load(options: { readonly ms: number; readonly rate?: number }): Load;
-  /** How late its event loop was since the last question, p99 in ms. */
+  /** Returns the p99 event loop delay in ms since the previous call. */
   loopDelay(): Promise<number>;
 }
 
 interface TokenEnvironment {
   serve(options?: ServerOptions): Promise<TokenServer>;
-  /** What a bare verifier is asked. */
+  /** Builds a request for the baseline verifier. */
   verification(by: Verification['by'], ms: number): Verification;
 }
 
-/** Starts the servers and an issuer of their own, which end with the row. */
+/** Starts a test issuer and returns a factory for token servers. All stop when the benchmark finishes. */
 export async function openTokenEnvironment(bench: Workbench): Promise<TokenEnvironment> {
   const issuer = await startIssuer();
   bench.atEnd(issuer.close);

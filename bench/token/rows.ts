@@ -1,4 +1,6 @@
-/** Rows of the token server: whole requests of users who have their node, against the same assertions verified without a server. */
+/**
+ * Token server benchmarks: requests from users with an assigned node, compared with only verifying their assertions.
+ */
 
 import { availableParallelism } from 'node:os';
 import { alternate, type BenchResult, type BenchRow, median } from '../bench-row.ts';
@@ -33,7 +35,7 @@ export const tokenOneCore: BenchRow = {
   run: (bench) => againstVerification(bench, { core: 0 }),
 };
 
-/** Whole requests against the bare verification of the library that relying services use, both on all cores. */
+/** Compares whole requests with verification by `browserid-local-verify`, both on all cores. */
 export const tokenVsLibrary: BenchRow = {
   name: 'token.vs-library',
   bar: 8,
@@ -41,9 +43,9 @@ export const tokenVsLibrary: BenchRow = {
 };
 
 interface Comparison {
-  /** Whose bare verification is the limit. */
+  /** The verifier to use as the baseline. */
   readonly by?: Verification['by'];
-  /** The one core of server and verification; unset: all of them. */
+  /** Pins the server and the verifier to this core. @default all cores */
   readonly core?: number;
   readonly rounds?: number;
   readonly bareMs?: number;
@@ -51,10 +53,10 @@ interface Comparison {
 
 const serveFew = async (bench: Workbench) => (await bench.shared(openTokenEnvironment)).serve();
 const startVerifiers = (bench: Workbench) => Array.from({ length: CORES }, () => startBareVerification(bench));
-/** A second generator: of each function, `shared` has one thing. */
+/** A separate factory for a second generator, because `bench.shared` caches one instance per function. */
 const startProber = (bench: Workbench) => startGenerator(bench);
 
-/** Requests a second of one server, against bare verification on the same cores. */
+/** Compares one server's throughput with raw verification on the same cores. */
 async function againstVerification(
   bench: Workbench,
   { by = 'us', core, rounds = ROUNDS, bareMs = SLICE_MS }: Comparison,
@@ -72,7 +74,7 @@ async function againstVerification(
   return { ...figures, unit: 'tokens/s', processorMs: meter.perRequest() };
 }
 
-/** Our verification against that library's, one process each. */
+/** Compares our verifier with `browserid-local-verify`, in one process each. */
 export const verifyVsLibrary: BenchRow = {
   name: 'verify.vs-library',
   bar: 15,
@@ -91,14 +93,14 @@ export const verifyVsLibrary: BenchRow = {
   },
 };
 
-/** How late heartbeats are while the server makes nine tenths of the tokens that it can. */
+/** Health check latency while the server runs at 90 % of its capacity. */
 export const tokenLoopLag: BenchRow = {
   name: 'token.loop-lag',
   bar: 5,
   atMost: true,
   run: async (bench) => {
     const { idle, loaded, loopDelay, perSecond } = await lagOf(bench);
-    const details = [`at ${perSecond.toFixed(0)} tokens/s the event loop was late by ${loopDelay.toFixed(1)} ms p99`];
+    const details = [`p99 event loop delay at ${perSecond.toFixed(0)} tokens/s: ${loopDelay.toFixed(1)} ms`];
     return { value: loaded, limit: idle, ratio: loaded / idle, unit: 'ms p99', details };
   },
 };

@@ -1,4 +1,4 @@
-/** Users of sync who have their node already, and their assertions, as browsers send them. */
+/** Seeds Sync users with an assigned storage node, and creates their BrowserID assertions. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { createServer } from 'node:http';
@@ -19,7 +19,7 @@ const emailOf = (number: number, host: string) => `user${number}@${host}`;
 export function fillUsers(options: {
   readonly file: string;
   readonly users: number;
-  /** Of their addresses. */
+  /** The domain of the users' email addresses. */
   readonly host: string;
   readonly progress: (text: string) => void;
 }): Promise<void> {
@@ -42,14 +42,14 @@ export function fillUsers(options: {
 
 interface Issuer {
   readonly host: string;
-  /** What it publishes. */
+  /** The issuer's BrowserID support document. */
   readonly document: ReturnType<typeof supportDocument>;
-  /** Assertions of so many users, spread evenly over all. */
+  /** Creates `count` assertions, spread evenly across `users` users. */
   assertions(count: number, users: number): readonly string[];
   close(): void;
 }
 
-/** Starts an accounts service as token servers see it: it publishes its key, and has signed certificates. */
+/** Starts a fake accounts service that publishes its key and signs certificates. */
 export async function startIssuer(): Promise<Issuer> {
   const { privateKey, publicKey: key } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const document = supportDocument([publishedKey('bench', key)]);

@@ -1,4 +1,4 @@
-/** `picl-idp logs search`: one request to the search itself, for what finding lines does not answer. */
+/** `picl-idp logs search`: sends a raw request to the OpenSearch API. */
 
 import { InvalidArgumentError } from 'commander';
 import type { Output } from '../../app/operator/options.ts';
@@ -9,13 +9,13 @@ export const METHODS = ['GET', 'POST', 'PUT', 'DELETE'] as const;
 
 export interface Question {
   readonly method: (typeof METHODS)[number];
-  /** With its query; a slash before it is not needed. */
+  /** May include a query string. The leading slash is optional. */
   readonly path: string;
-  /** Of JSON. */
+  /** Sent as JSON. */
   readonly body?: unknown;
 }
 
-/** @throws Error when the search refuses the request */
+/** @throws Error if OpenSearch rejects the request */
 export async function askAndPrint(
   { call, close }: SearchConnection,
   { method, path, body }: Question,
@@ -23,7 +23,7 @@ export async function askAndPrint(
 ): Promise<void> {
   try {
     const answer = await call(method, `/${path.replace(/^\/+/, '')}`, { body });
-    // Tables are text.
+    // Some APIs, such as `_cat`, respond with plain text.
     output.log(
       escapeForTerminal(answer.body === undefined ? answer.text.trimEnd() : JSON.stringify(answer.body, null, 2)),
     );

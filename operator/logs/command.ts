@@ -1,4 +1,7 @@
-/** `picl-idp logs` in a checkout, which has environments: it also makes their search ready, and finds lines there. */
+/**
+ * The full `picl-idp logs` command of a checkout, which also initializes and queries an environment's OpenSearch
+ * domain.
+ */
 
 import { Argument, Command, Option } from 'commander';
 import {
@@ -21,10 +24,10 @@ interface PlaceOptions extends FilesOptions {
   readonly url?: string;
 }
 
-/** A machine has the release's own command, on no path. */
+/** The command to run on an instance, where the release's CLI is not on the PATH. */
 const ON_MACHINE =
   'sudo /opt/picl-idp/node/bin/node /opt/picl-idp/release/picl-idp.js logs find --files /var/log/picl-idp';
-const PLACES = '\nWithout an environment it reads what a box on this machine keeps.';
+const PLACES = '\nWithout an environment, it reads the log files of a box on this host.';
 
 export function logsOfEnvironmentsCommand(): Command {
   const find = withPlaces(findCommand()).action(
@@ -40,28 +43,29 @@ export function logsOfEnvironmentsCommand(): Command {
 
 function withPlaces(command: Command): Command {
   return command
-    .argument('[environment]', 'whose search is asked, for example prod')
+    .argument('[environment]', 'the environment to query, for example prod')
     .addOption(urlOption())
     .addHelpText('after', PLACES);
 }
 
 function urlOption(): Option {
-  return new Option('--url <url>', 'a search that can be reached without a session and signed requests').argParser(
-    originOf,
-  );
+  return new Option(
+    '--url <url>',
+    'connect directly to this OpenSearch URL, without an SSM session or request signing',
+  ).argParser(originOf);
 }
 
 function initCommand(): Command {
   return new Command('init')
     .description(
-      "Makes an environment's search ready for lines: fields, how long they are kept, searches and a dashboard.",
+      "Sets up an environment's OpenSearch domain: index template, retention policy, saved searches and dashboard.",
     )
     .argument('<environment>', 'for example prod')
     .addOption(urlOption())
     .addOption(jsonOption())
     .addHelpText(
       'after',
-      '\nRun it again after each release: what is there stays, or is brought to its form. Log routers wait for it.',
+      '\nRun it after each release; it is idempotent. Log routers index nothing until it has run once.',
     )
     .action(async (name: string, options: InitOptions) => {
       const [{ initializeAndPrint }, { loadEnvironment }] = await Promise.all([
@@ -74,11 +78,11 @@ function initCommand(): Command {
 
 function searchCommand(): Command {
   return new Command('search')
-    .description("Sends one request to an environment's search, signed, and prints the answer.")
+    .description("Sends a signed request to an environment's OpenSearch domain and prints the response.")
     .argument('<environment>', 'for example prod')
-    .addArgument(new Argument('<method>', 'what to do').choices(METHODS))
+    .addArgument(new Argument('<method>', 'HTTP method').choices(METHODS))
     .argument('<path>', 'for example _cat/indices')
-    .option('--body <json>', 'what is sent with it', readJson)
+    .option('--body <json>', 'request body', readJson)
     .addOption(urlOption())
     .action(
       async (
@@ -105,5 +109,7 @@ async function openSearch(name: string, url: string | undefined): Promise<Search
   if (url !== undefined) return connectTo(url);
   const environment = loadEnvironment(name);
   if ('twoRegions' in environment.shape) return connectToEnvironment(environment);
-  throw new Error(`${environment.name} is one machine and has no search: open a session on it, and run ${ON_MACHINE}`);
+  throw new Error(
+    `${environment.name} is a single instance without OpenSearch: open an SSM session on it and run ${ON_MACHINE}`,
+  );
 }

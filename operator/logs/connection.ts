@@ -1,4 +1,6 @@
-/** Calls of a search domain by an operator: through a session, signed with the operator's own credentials; or of a search elsewhere, as they are. */
+/**
+ * Connects to OpenSearch, either through an SSM tunnel with the operator's SigV4 credentials, or directly and unsigned.
+ */
 
 import { createHash } from 'node:crypto';
 import { buildConnector, Client } from 'undici';
@@ -14,7 +16,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { openSearchSession } from './session.ts';
 
 const CALL_MS_MAX = 60_000;
-/** Ten thousand lines of the longest kind are more than anybody reads. */
+/** Far more than an operator can read. */
 const ANSWER_BYTES_MAX = 2 ** 28;
 const LIMITS = { headersTimeout: CALL_MS_MAX, bodyTimeout: CALL_MS_MAX, maxResponseSize: ANSWER_BYTES_MAX };
 const REASON_CHARACTERS_MAX = 500;
@@ -22,12 +24,12 @@ const REASON_CHARACTERS_MAX = 500;
 export interface SearchAnswer {
   readonly statusCode: number;
   readonly text: string;
-  /** Undefined where the answer is no JSON. */
+  /** Undefined if the response is not JSON. */
   readonly body: unknown;
 }
 
 export interface SearchConnection {
-  /** @throws Error when there is no answer, or a status above 399 that `allowed` does not have */
+  /** @throws Error if there is no response, or the status is 400 or above and not in `allowed` */
   call(method: AwsRequest['method'], path: string, options?: CallOptions): Promise<SearchAnswer>;
   close(): Promise<void>;
 }
@@ -35,16 +37,16 @@ export interface SearchConnection {
 interface CallOptions {
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Statuses that are answers, too. */
+  /** Error statuses to return instead of throwing. */
   readonly allowed?: readonly number[];
 }
 
-/** @param url of a search elsewhere, for example `http://127.0.0.1:9200` */
+/** @param url a directly reachable OpenSearch, for example `http://127.0.0.1:9200` */
 export function connectTo(url: string): SearchConnection {
   return connection(new URL(url), { client: new Client(new URL(url).origin, LIMITS), close: async () => undefined });
 }
 
-/** @throws what opening the session throws */
+/** @throws if the SSM session cannot be opened */
 export async function connectToEnvironment(environment: Environment): Promise<SearchConnection> {
   const url = new URL(`https://${internalName(environment, 'search')}`);
   const session = await openSearchSession(environment);
@@ -55,7 +57,7 @@ export async function connectToEnvironment(environment: Environment): Promise<Se
     const connect = buildConnector({ servername: url.hostname });
     const client = new Client(url.origin, {
       ...LIMITS,
-      // The near end of the session. The certificate is that of the far end, whose name it must have.
+      // Connect to the tunnel's local port, but verify the certificate against the domain's name.
       connect: (options, callback) =>
         connect({ ...options, hostname: '127.0.0.1', host: '127.0.0.1', port: String(session.port) }, callback),
     });
@@ -88,13 +90,15 @@ function connection(base: URL, { client, sign, close }: Parts): SearchConnection
           body: body === '' ? null : body,
         })
         .catch((cause: unknown) => {
-          throw new Error(`the search at ${url.host} does not answer`, { cause });
+          throw new Error(`OpenSearch at ${url.host} is not responding`, { cause });
         });
       const text = await answer.body.text();
       const { statusCode } = answer;
       if (statusCode >= 400 && !allowed.includes(statusCode)) {
         const reason = text.slice(0, REASON_CHARACTERS_MAX);
-        throw new Error(`the search at ${url.host} answered ${method} ${url.pathname} with ${statusCode}: ${reason}`);
+        throw new Error(
+          `OpenSearch at ${url.host} responded to ${method} ${url.pathname} with ${statusCode}: ${reason}`,
+        );
       }
       return { statusCode, text, body: jsonOf(text) };
     },

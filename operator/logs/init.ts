@@ -1,4 +1,4 @@
-/** `picl-idp logs init`: gives a search all that it must know before lines arrive. */
+/** `picl-idp logs init`: creates or updates OpenSearch's retention policy, dashboard and index template. */
 
 import { createHash } from 'node:crypto';
 import type { Output } from '../../app/operator/options.ts';
@@ -18,25 +18,25 @@ export interface InitOptions {
 type State = 'made' | 'changed' | 'already' | 'missing';
 
 const SAID: Readonly<Record<State, string>> = {
-  made: 'made',
+  made: 'created',
   changed: 'changed',
-  already: 'already so',
-  missing: 'this search cannot have it',
+  already: 'up to date',
+  missing: 'not supported by this OpenSearch',
 };
-/** What a search answers, with status 400, for parts that it lacks. On AWS it has them all. */
+/** The error, with status 400, for the API of a missing plugin. Amazon OpenSearch Service has all required plugins. */
 const NO_SUCH_PART = /^no handler found/;
 
-/** One thing that the search must have. */
+/** An OpenSearch resource that this command manages. */
 interface Part {
   readonly name: string;
-  /** What it is made of: when that changes, it is written anew. */
+  /** The desired state. The resource is rewritten when its hash changes. */
   readonly definition: unknown;
   readonly path: string;
-  /** @param mark stands in what is stored, and tells later whether it is the same */
+  /** @param mark the definition's hash, stored with the resource to detect changes */
   write(mark: string, before: SearchAnswer): Promise<void>;
 }
 
-/** Safe to run again: what is there is left, or brought to this release's form. */
+/** Idempotent: a resource is written only if it is missing or differs from this release's definition. */
 export async function initializeAndPrint(
   environment: Environment,
   options: InitOptions,
@@ -47,7 +47,7 @@ export async function initializeAndPrint(
   const connection = url === undefined ? await connectToEnvironment(environment) : connectTo(url);
   try {
     const states: Record<string, State> = {};
-    // Log routers wait for the template, so that all else is there before the first line.
+    // The template comes last, because log routers start indexing as soon as it exists.
     for (const part of [retention(connection, search), dashboards(connection), template(connection, search)]) {
       const state = await bring(part, connection);
       states[part.name] = state;
@@ -63,7 +63,7 @@ async function bring({ definition, path, write }: Part, { call }: SearchConnecti
   const before = await call('GET', path, { allowed: [400, 404] });
   if (before.statusCode === 400) {
     if (NO_SUCH_PART.test(String(Object(before.body).error))) return 'missing';
-    throw new Error(`the search refuses GET ${path}: ${JSON.stringify(before.body)}`);
+    throw new Error(`OpenSearch rejected GET ${path}: ${JSON.stringify(before.body)}`);
   }
   const mark = `definition ${createHash('sha256').update(JSON.stringify(definition)).digest('hex').slice(0, 12)}`;
   const isThere = before.statusCode !== 404;
@@ -81,7 +81,8 @@ function template({ call }: SearchConnection, size: { readonly machines: number 
     path,
     write: async (mark) => {
       await call('PUT', path, { body: { ...definition, _meta: { mark } } });
-      // Days that are there get new fields, too. One whose type has changed keeps its old one, and then all stay as they are until they go.
+      // Add new fields to existing indices too. If a field's type changed, this fails with 400 and they keep their old
+      // mapping.
       await call('PUT', `/${LINES_INDEX}/_mapping`, { body: linesMapping(), allowed: [400, 404] });
     },
   };
@@ -101,7 +102,7 @@ function retention({ call }: SearchConnection, size: { readonly daysKept: number
       const condition = isNew ? '' : `?if_seq_no=${number}&if_primary_term=${term}`;
       await call('PUT', path + condition, { body: { policy } });
       const days = await call('GET', `/_alias/${LINES_INDEX}`, { allowed: [404] });
-      // Each day follows the policy that there was when it began, or none.
+      // Existing indices keep the policy that they were created with, so update each one.
       const act = `/_plugins/_ism/${isNew ? 'add' : 'change_policy'}`;
       for (const index of days.statusCode === 404 ? [] : Object.keys(Object(days.body))) {
         await call('POST', `${act}/${index}`, { body: { policy_id: LINES_INDEX } });
@@ -118,7 +119,7 @@ function dashboards({ call }: SearchConnection): Part {
     definition,
     path: `${api}/dashboard/${LINES_INDEX}`,
     write: async (mark) => {
-      // The dashboard stands last, and bears the mark of all.
+      // The dashboard is written last and carries the hash of all saved objects.
       const marked = definition.map((object) =>
         object.type === 'dashboard'
           ? {

@@ -1,10 +1,10 @@
-/** How long the search keeps lines: a policy of its index state management. */
+/** The OpenSearch Index State Management (ISM) policy that deletes old log indices. */
 
 import { LINES_INDEX } from '../../app/platform/log-fields.ts';
 
 export type RetentionPolicy = ReturnType<typeof retentionPolicy>;
 
-/** @param daysKept how long each line can be searched at least */
+/** @param daysKept the minimum retention of each line, in days */
 export function retentionPolicy({ daysKept }: { readonly daysKept: number }) {
   return {
     description: `Deletes log lines that are older than ${daysKept} days.`,
@@ -13,7 +13,7 @@ export function retentionPolicy({ daysKept }: { readonly daysKept: number }) {
       {
         name: 'kept',
         actions: [],
-        // An index is made with the first line of its day, and its last line is a day younger.
+        // Add a day, because a daily index is a day older than its last line.
         transitions: [{ state_name: 'deleted', conditions: { min_index_age: `${daysKept + 1}d` } }],
       },
       { name: 'deleted', actions: [{ delete: {} }], transitions: [] },

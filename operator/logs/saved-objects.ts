@@ -1,4 +1,4 @@
-/** The index pattern, saved searches, tables and dashboard that Dashboards gets. */
+/** The saved objects for OpenSearch Dashboards: index pattern, saved searches, tables and dashboard. */
 
 import { LINES_INDEX } from '../../app/platform/log-fields.ts';
 import { VIEWS, type View } from './views.ts';
@@ -10,19 +10,19 @@ export interface SavedObject {
   readonly references: readonly { readonly name: string; readonly type: SavedObject['type']; readonly id: string }[];
 }
 
-/** Rows of a table. */
+/** Maximum rows per table. */
 const VALUES_MAX = 20;
-/** Of the 48 columns of a dashboard; two panels stand side by side. */
+/** A dashboard has 48 columns, so two panels fit side by side. */
 const PANEL = { w: 24, h: 12 };
 const SOURCE = 'kibanaSavedObjectMeta.searchSourceJSON.index';
 const PATTERN = { name: SOURCE, type: 'index-pattern', id: LINES_INDEX } as const;
 
-/** Each object stands behind those that it refers to. */
+/** Returns the objects in dependency order. */
 export function savedObjects(): readonly SavedObject[] {
   const pattern: SavedObject = {
     type: 'index-pattern',
     id: LINES_INDEX,
-    // Dashboards asks the search for the fields by itself.
+    // Dashboards discovers the fields itself.
     attributes: { title: `${LINES_INDEX}-*`, timeFieldName: 'time' },
     references: [],
   };
@@ -84,8 +84,8 @@ function dashboard(): SavedObject {
     type: 'dashboard',
     id: LINES_INDEX,
     attributes: {
-      title: 'First looks of the runbook',
-      description: 'A table for each article that asks for log lines; the saved search of the same name has the lines.',
+      title: 'Runbook queries',
+      description: 'One table per runbook entry that uses logs. The saved search of the same name shows the lines.',
       hits: 0,
       version: 1,
       panelsJSON: JSON.stringify(panels),

@@ -1,4 +1,4 @@
-/** Lines in a search. */
+/** Finds, counts and follows log lines in OpenSearch. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import * as z from 'zod';
@@ -9,11 +9,11 @@ import { LINES_INDEX } from '../../app/platform/log-fields.ts';
 import type { SearchConnection } from './connection.ts';
 
 const ASK_EVERY_MS = 2000;
-/** How long a line may be on its way here; one that comes later is found, not followed. */
+/** How far back `tail` polls for late lines. Lines that arrive later than this appear only in `find`. */
 const LATE_MS_MAX = 120_000;
-/** The search gives no more at once. */
+/** OpenSearch's maximum result window. */
 const LINES_MAX = 10_000;
-/** An index that is not there yet has no lines. */
+/** A missing index gives an empty result instead of an error. */
 const SEARCH = `/${LINES_INDEX}/_search?ignore_unavailable=true`;
 
 const answer = z.object({
@@ -24,14 +24,14 @@ const answer = z.object({
 });
 
 const counted = z.object({
-  // Without an index there are none.
+  // Absent if there is no index.
   aggregations: z
     .object({
       values: z.object({
         buckets: z.array(
           z.object({
             key: z.union([z.string(), z.number()]),
-            // Of booleans and times.
+            // Set for booleans and dates.
             key_as_string: z.string().optional(),
             doc_count: z.number(),
           }),
@@ -47,7 +47,7 @@ export function searchLines({ call, close }: SearchConnection): LineSource {
       query: queryOf(criteria),
       size: linesMax,
       track_total_hits: true,
-      // Lines of one moment stay in the order of their file.
+      // The file offset breaks ties between equal timestamps.
       sort: [{ time: 'desc' }, { offset: { order: 'desc', unmapped_type: 'long' } }],
     };
     const { hits } = answer.parse((await call('POST', SEARCH, { body })).body);
@@ -77,7 +77,7 @@ async function* follow(
   criteria: Criteria,
   signal: AbortSignal,
 ): AsyncGenerator<readonly Line[]> {
-  /** When each line was written that was given and may be found again, by its text, which has its id. */
+  /** Timestamps of the lines already yielded, for deduplication. The key is the line's text, which includes its id. */
   const given = new Map<string, number>();
   let { since } = criteria;
   while (!signal.aborted) {

@@ -1,4 +1,4 @@
-/** The way to the search domain from outside of its network: a session through a log router, as the runbook opens one by hand. */
+/** Opens an SSM port-forwarding session through a log router, to reach the OpenSearch domain from outside its VPC. */
 
 import { bounded, failed, using } from '../../app/operator/aws.ts';
 import { internalName } from '../../lib/names.ts';
@@ -7,7 +7,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../account.ts';
 import { openPortSession, type PortSession } from '../port-session.ts';
 
-/** @throws WrongAccount; Error when no log router runs, or the session does not open */
+/** @throws WrongAccount, or Error if no log router is running or the session cannot be opened */
 export async function openSearchSession(environment: Environment): Promise<PortSession> {
   const { name: region } = primaryRegion(environment);
   await requireAccount({ account: environment.account, region });
@@ -15,7 +15,7 @@ export async function openSearchSession(environment: Environment): Promise<PortS
   return openPortSession({ region, instanceId, via: 'log router', host: internalName(environment, 'search') });
 }
 
-/** Any of them leads to the domain. */
+/** Returns any running log router, since all of them can reach the domain. */
 async function findRouter({ name }: Environment, region: string): Promise<string> {
   const { default: sdk } = await import('@aws-sdk/client-ec2');
   return using(new sdk.EC2Client({ region }), async (client) => {
@@ -26,10 +26,10 @@ async function findRouter({ name }: Environment, region: string): Promise<string
     const { Reservations: found = [] } = await client
       .send(new sdk.DescribeInstancesCommand({ Filters }), bounded())
       .catch((cause: unknown) => {
-        throw failed(`the log routers in ${region} cannot be asked for`, cause);
+        throw failed(`cannot list the log routers in ${region}`, cause);
       });
     const [machine] = found.flatMap(({ Instances = [] }) => Instances);
     if (machine?.InstanceId !== undefined) return machine.InstanceId;
-    throw new Error(`no log router of ${name} runs in ${region}, and the way to the search leads through one`);
+    throw new Error(`no log router of ${name} is running in ${region}, and OpenSearch is reachable only through one`);
   });
 }

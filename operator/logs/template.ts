@@ -1,8 +1,8 @@
-/** How the search stores lines: made from the log's own table of fields. */
+/** Generates the OpenSearch index template from the logger's field definitions. */
 
 import { AGENT_FIELDS, LINE_FIELDS, LINES_INDEX, type LogField, OWN_FIELDS } from '../../app/platform/log-fields.ts';
 
-/** Lucene refuses a longer term, of 32,766 bytes, and with it the whole line. */
+/** Lucene rejects a whole document if a term exceeds 32,766 bytes. */
 const KEYWORD_CHARACTERS_MAX = 8191;
 
 export type Mapping = { readonly type: string; readonly ignore_above?: number } | ObjectMapping;
@@ -12,9 +12,9 @@ export interface ObjectMapping {
 }
 
 /**
- * The template of each day's index. A field that the table lacks is stored and shown, but not searched: it never refuses a line, and neither
- * does a value of another type.
- * @param machines of the search domain: with more than one, each line has a copy on another
+ * The template for daily indices. Unknown fields are stored but not indexed. Neither they nor values of the wrong type
+ * cause a line to be rejected.
+ * @param machines the domain's node count. With more than one, each index has a replica.
  */
 export function linesTemplate({ machines }: { readonly machines: number }) {
   return {
@@ -28,7 +28,7 @@ export function linesTemplate({ machines }: { readonly machines: number }) {
         },
       },
       mappings: linesMapping(),
-      // All days under one name.
+      // One alias covers all daily indices.
       aliases: { [LINES_INDEX]: {} },
     },
   };

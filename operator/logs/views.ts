@@ -1,87 +1,87 @@
-/** What the runbook's first looks ask of the lines, as saved searches of Dashboards. */
+/** The runbook's log queries, defined as saved searches for OpenSearch Dashboards. */
 
 export interface View {
   /** Part of the saved objects' ids. */
   readonly id: string;
-  /** Heading of an article of the runbook. */
+  /** The heading of the runbook entry. */
   readonly article: string;
-  /** In Lucene's language, which the search itself understands. */
+  /** In Lucene query syntax, which the OpenSearch API also accepts. */
   readonly query: string;
-  /** Fields that are shown beside time and message. */
+  /** Fields to show in addition to time and message. */
   readonly columns: readonly string[];
-  /** Fields by whose values the lines are counted. */
+  /** Fields to group the line counts by. */
   readonly countBy: readonly string[];
 }
 
 export const VIEWS: readonly View[] = [
   {
     id: 'webhead-errors',
-    article: 'Webheads answer with errors',
+    article: 'Webhead 5xx rate is high',
     query: 'role:webhead AND (level:>=40 OR statusCode:>=500)',
     columns: ['errno', 'route', 'reason', 'err.message', 'requestId'],
     countBy: ['errno', 'route'],
   },
   {
     id: 'webhead-slow',
-    article: 'Webheads are slow',
-    // Requests that only read have no line: the figures of each minute have them.
+    article: 'Webhead latency is high',
+    // Read-only requests are not logged individually. They appear in the per-minute metrics line, `figures`.
     query: 'role:webhead AND (ms:>=1000 OR msg:figures)',
     columns: ['route', 'ms', 'figures', 'machine', 'requestId'],
     countBy: ['route'],
   },
   {
     id: 'keysigner-errors',
-    article: 'Keysigners answer with errors',
+    article: 'Keysigner 5xx rate is high',
     query: '(role:keysigner AND level:>=40) OR (role:webhead AND errno:201)',
     columns: ['role', 'reason', 'err.message', 'requestId'],
     countBy: ['role', 'err.type'],
   },
   {
     id: 'signatures',
-    article: 'Keysigners are slow',
-    // Keysigners know their callers' cluster, not the machine.
+    article: 'Keysigner latency is high',
+    // Query the webheads, because keysigners log the calling cluster but not the instance.
     query: 'role:webhead AND msg:request AND route:("/v1/certificate/sign" OR "/v1/oauth/token" OR "/v1/token")',
     columns: ['route', 'machine', 'statusCode', 'requestId'],
     countBy: ['machine', 'route'],
   },
   {
     id: 'dbwriter-errors',
-    article: 'Dbwriters answer with errors',
+    article: 'Dbwriter 5xx rate is high',
     query: 'role:dbwriter AND level:>=40',
     columns: ['fault', 'reason', 'err.message', 'requestId'],
     countBy: ['err.type', 'err.code'],
   },
   {
     id: 'dbwriter-slow',
-    article: 'Dbwriters are slow',
+    article: 'Dbwriter latency is high',
     query: 'role:dbwriter AND ms:>=750',
     columns: ['command', 'ms', 'outcome', 'requestId'],
     countBy: ['command'],
   },
   {
     id: 'tokenserver-errors',
-    article: 'Token servers answer with errors',
+    article: 'Token server 5xx rate is high',
     query: 'role:tokenserver AND level:>=40',
     columns: ['code', 'reason', 'err.message', 'requestId'],
     countBy: ['code', 'route'],
   },
   {
     id: 'queues',
-    article: 'Account events come back',
+    article: 'Account events are failing repeatedly',
     query: '_exists_:queueUrl AND level:>=40',
     columns: ['role', 'queueUrl', 'err.message'],
     countBy: ['role', 'queueUrl'],
   },
   {
     id: 'bounces',
-    article: 'Too much mail bounces',
+    article: 'SES bounce rate is high',
     query: 'role:dbwriter AND _exists_:bounce',
     columns: ['bounce', 'outcome', 'uid'],
     countBy: ['bounce', 'outcome'],
   },
   {
     id: 'most-lines',
-    article: 'The search domain is nearly full',
+    article: 'OpenSearch free storage is low',
     query: '*',
     columns: ['role', 'machine'],
     countBy: ['role', 'level'],

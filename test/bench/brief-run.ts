@@ -1,4 +1,4 @@
-/** `npm run bench` for a moment, as tests run it to see that every row still works. */
+/** Runs `npm run bench -- --brief` for the benchmark smoke tests. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,13 +8,16 @@ import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import type { MeasuredRow } from '../../bench/measured-row.ts';
 
-/** For all rows of a test, on a machine that is busy with other tests: then the benchmark is interrupted, and ends in time. */
+/** Allows for a busy host. The run is interrupted before the test itself times out. */
 const BRIEF_RUN_MS_MAX = 600_000;
 export const BRIEF_TEST_MS_MAX = BRIEF_RUN_MS_MAX + 30_000;
-/** JSON has no numbers but finite ones. */
+/** Matches only finite numbers here, because JSON has no others. */
 export const FIGURE = expect.any(Number);
 
-/** @param variables beside those of this process. @returns the rows as `--json` has them; a failed row is one of them. */
+/**
+ * @param variables additional environment variables.
+ * @returns the `--json` results, including failed benchmarks.
+ */
 export async function runBriefly(
   names: readonly string[],
   variables: Readonly<Record<string, string>> = {},

@@ -1,4 +1,4 @@
-/** The creations of the benchmark: what is replayed by the bare driver is what the dbwriter asks a ring for. */
+/** Tests that the `cassandra.create` baseline replays the statements that a dbwriter executes. */
 
 import { expect, test } from '@jest/globals';
 import { STATEMENTS } from '../../app/storage/cassandra/statements.ts';
@@ -6,9 +6,9 @@ import { createRecorder } from '../../bench/ring/creations.ts';
 
 const names = new Map(Object.entries(STATEMENTS).map(([name, cql]) => [cql as string, name]));
 
-test('a recorded creation makes claim, directory entry, event, key fetch token and session, each as sure as the store asks', async () => {
+test('records the claim, directory entry, event, key fetch token and session with their consistency levels', async () => {
   const record = createRecorder({ region: 'one', regions: ['one', 'two'] });
-  // The first one of an hour writes the hour as well.
+  // The first creation in each hour also writes a row for that hour.
   await record();
   const sequence = await record();
   const asked = sequence
@@ -26,7 +26,7 @@ test('a recorded creation makes claim, directory entry, event, key fetch token a
   expect(asked.filter(([name]) => name === 'createAccount')).toHaveLength(1);
 });
 
-test('two recorded creations have no e-mail, account or token in common, so that both are applied', async () => {
+test('two recordings share no email, account or token, so both can be applied', async () => {
   const record = createRecorder({ region: 'one', regions: ['one', 'two'] });
   const keysOf = async () => {
     const statements = (await record()).flat().filter(({ serialConsistency }) => serialConsistency !== undefined);

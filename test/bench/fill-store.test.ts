@@ -1,4 +1,4 @@
-/** The filled store of the benchmarks: what it holds can be polled and looked up as real accounts are. */
+/** Tests that seeded benchmark accounts can be read like real ones. */
 
 import { expect, test } from '@jest/globals';
 import { openHawkKey, storedTokenId } from '../../app/accounts/sealing.ts';
@@ -7,7 +7,7 @@ import { filledEmail, fillStore } from '../../bench/fill-store.ts';
 import { REQUESTER } from '../storage/records.ts';
 import { openEmbedded, temporaryFile } from '../storage/sql/temporary.ts';
 
-test('so many accounts are there, each under its e-mail, and the usable sessions are alive and open', async () => {
+test('seeds the requested number of accounts, with live sessions whose Hawk keys decrypt', async () => {
   const { file, remove } = await temporaryFile();
   const usable = await fillStore({ file, accounts: 100, sessionsUsable: 10, progress: () => undefined });
   const store = openEmbedded(file, { migrate: false });

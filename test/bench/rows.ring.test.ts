@@ -1,4 +1,4 @@
-/** The rows of the benchmark over a ring, for a moment each, on the ring of the run. */
+/** Smoke-tests the Cassandra benchmarks on the test run's cluster. */
 
 import { dirname } from 'node:path';
 import { beforeAll, expect, test } from '@jest/globals';
@@ -8,19 +8,19 @@ import { RING_WAIT_MS_MAX, useRing } from '../../tools/prove/ring/use-ring.ts';
 import { describeRing } from '../support/ring/describe-ring.ts';
 import { BRIEF_TEST_MS_MAX, FIGURE, runBriefly } from './brief-run.ts';
 
-/** The one that starts a ring starts it as this run of tests does. */
+/** Skips `ring.ready`, because the test run already starts a cluster the same way. */
 const names = RING_ROWS.map(({ name }) => name).filter((name) => name !== 'ring.ready');
 
-describeRing('on a real ring', () => {
+describeRing('on a real Cassandra cluster', () => {
   let measured: readonly MeasuredRow[] = [];
   beforeAll(async () => {
     const ring = await useRing();
-    // The benchmark asks for a turn itself.
+    // Release the cluster lock, because the benchmark acquires it itself.
     await ring.close();
     measured = await runBriefly(names, { PICL_IDP_RING: dirname(ring.file) });
   }, RING_WAIT_MS_MAX + BRIEF_TEST_MS_MAX);
 
-  test.each(names)('%s has a figure', (name) => {
+  test.each(names)('%s produces a measurement', (name) => {
     const row = measured.find((one) => one.name === name);
     expect(row?.error).toBeUndefined();
     expect(row).toMatchObject({ value: FIGURE, limit: FIGURE, ratio: FIGURE });

@@ -1,4 +1,4 @@
-/** What a row works with: a process that dies fails the row at once, and nothing outlives it. */
+/** Tests how benchmarks handle failing child processes and clean up their resources. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -29,19 +29,19 @@ function onBench<Result>(
 
 const forever = () => new Promise<never>(() => undefined);
 
-test('a process that dies fails its row with its last words, whatever the row waits for', async () => {
+test('a process that exits fails a pending benchmark with its last output', async () => {
   const row = onBench((bench) => {
     shell(bench, 'echo KEYSIGNER_ISSUER: is missing >&2; exit 78');
     return forever();
   });
-  await expect(row).rejects.toThrow('a shell ended with 78:\nKEYSIGNER_ISSUER: is missing');
+  await expect(row).rejects.toThrow('a shell exited with 78:\nKEYSIGNER_ISSUER: is missing');
 });
 
-test('a command that cannot be found fails its row', async () => {
+test('a missing command fails the benchmark', async () => {
   await expect(onBench((bench) => timeCommand(bench, ['/nonexistent/command'], {}))).rejects.toThrow('ENOENT');
 });
 
-test('when a row ends, its processes end with all below them, and its folder is gone', async () => {
+test('a finished benchmark kills its process trees and deletes its directory', async () => {
   const { folder, one } = await onBench(async (bench) => ({
     folder: bench.folder,
     one: shell(bench, 'sleep 1000 & sleep 1000'),
@@ -50,7 +50,7 @@ test('when a row ends, its processes end with all below them, and its folder is 
   expect(existsSync(folder)).toBe(false);
 });
 
-test('what is closed last was begun first', async () => {
+test('cleanups run in reverse order', async () => {
   const closed: string[] = [];
   await onBench(async ({ atEnd }) => {
     atEnd(() => closed.push('store'));
@@ -59,7 +59,7 @@ test('what is closed last was begun first', async () => {
   expect(closed).toEqual(['service', 'store']);
 });
 
-test('an interrupted row ends, and what it begins after that is closed at once', async () => {
+test('an interrupted benchmark rejects, and processes started afterwards are killed immediately', async () => {
   const interruption = new AbortController();
   const { promise: late, resolve } = Promise.withResolvers<ManagedProcess>();
   const row = onBench(async (bench) => {
@@ -73,7 +73,7 @@ test('an interrupted row ends, and what it begins after that is closed at once',
   expect(child.signalCode).toBe('SIGKILL');
 });
 
-test('what rows share is begun once, stays when one of them ends, and fails the next when it dies', async () => {
+test('a shared process starts once, outlives each benchmark, and fails the current one when it exits', async () => {
   const options = { isBrief: true, progress: () => undefined, signal: new AbortController().signal };
   const common = await openWorkbench(options);
   const begin = (bench: Workbench) => shell(bench, 'sleep 1000');
@@ -83,12 +83,12 @@ test('what rows share is begun once, stays when one of them ends, and fails the 
   expect(first.child.signalCode).toBeNull();
   const next = onWorkbench({ ...options, common }, forever);
   first.child.kill('SIGTERM');
-  await expect(next).rejects.toThrow('a shell ended with SIGTERM');
+  await expect(next).rejects.toThrow('a shell exited with SIGTERM');
   await common.close();
   expect(existsSync(common.bench.folder)).toBe(false);
 });
 
-test('rows that share nothing begin each their own', async () => {
+test('without a common workbench, each benchmark creates its own resources', async () => {
   const begin = () => ({});
   const row = () => onBench(async (bench) => [bench.shared(begin), bench.shared(begin)] as const);
   const [[first, again], [other]] = [await row(), await row()];

@@ -1,4 +1,4 @@
-/** Each command of a page that asks AWS, as an operator types it, against a model of AWS that has what the templates declare. */
+/** Runs every AWS CLI command in the docs against moto, populated with the templates' resources. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { resourcesOf } from '../../operator/assembly.ts';
@@ -14,7 +14,7 @@ const STACKS = [
   ...['data', 'edge', 'logs', 'services'].map((layer) => `prod-us-east-1-${layer}`),
   'loadtest-us-east-1-generators',
 ];
-/** Words of the pages that a reader replaces, and what this one puts there. */
+/** Placeholders in the docs, and the values that this test substitutes. */
 const PLACEHOLDERS: Readonly<Record<string, string>> = {
   ROLE: 'webhead',
   'INSTANCE-ID': '"$(machine webhead)"',
@@ -40,7 +40,7 @@ let answers: ReadonlyMap<string, Answer>;
 beforeAll(async () => {
   moto = await startMoto({ accountId: ACCOUNT });
   aws = await startWholeAws(moto.url);
-  // The operator's own region is another one: a command that does not say where it asks finds nothing there.
+  // Use a different default region, so that a command without `--region` finds nothing.
   shell = await startAwsShell({ ...moto.environment, AWS_ENDPOINT_URL: aws.url, AWS_DEFAULT_REGION: 'us-west-2' });
   const certificate = await shell.run(
     'aws acm request-certificate --region us-east-1 --domain-name accounts.idp.example.org --output text',
@@ -54,7 +54,7 @@ afterAll(async () => {
   await moto.stop();
 });
 
-/** Runs lines in one shell that has the runbook's functions, each without what the others set. */
+/** Runs each line in its own subshell, with the runbook's shell functions defined. */
 async function typed(lines: readonly string[]): Promise<ReadonlyMap<string, Answer>> {
   const whole = lines.map((line) =>
     Object.entries(PLACEHOLDERS).reduce((text, [word, put]) => text.replaceAll(word, put), line),
@@ -68,11 +68,11 @@ const typedOne = async (line: string) => (await typed([line])).get(line);
 
 test.each(pageCommands())('$page: $line', ({ line }) => {
   expect(answers.get(line)?.code).toBe('0');
-  // What the command line prints for something that it did not find.
+  // The AWS CLI prints None when a query matches nothing.
   expect(answers.get(line)?.text).not.toMatch(/\bNone\b/);
 });
 
-test('every page that tells operators to ask AWS is read', () =>
+test('covers every page that contains AWS CLI commands', () =>
   expect([...new Set(pageCommands().map(({ page }) => page))].sort()).toEqual([
     'aws.md',
     'ring-operation.md',
@@ -84,7 +84,7 @@ test('every page that tells operators to ask AWS is read', () =>
 describe('clients', () => {
   const linesOf = (answer: Answer | undefined) => answer?.text.trim().split('\n').sort();
 
-  test('are sent away by every check of the region, and back', async () => {
+  test('are routed away from a region and back by inverting all its health checks', async () => {
     expect(linesOf(await typedOne('away --inverted'))).toEqual([
       'us-east-1.accounts.idp.example.org\tTrue',
       'us-east-1.tokens.idp.example.org\tTrue',
@@ -95,13 +95,13 @@ describe('clients', () => {
     ]);
   });
 
-  test('are not sent away by a word that the command line does not know', async () => {
+  test('are not routed away by an invalid option', async () => {
     expect((await typedOne('away inverted'))?.text).toContain('Unknown options: inverted');
     expect((await typedOne('turned'))?.text).not.toContain('True');
   });
 });
 
-describe('what moto lacks is asked for', () => {
+describe('calls that moto does not implement', () => {
   const services = { StackName: 'prod-us-east-1-services' };
   const role = expect.stringMatching(/^arn:aws:iam::333333333333:role\/\S*RingBackupRole\S*$/);
 
@@ -136,18 +136,18 @@ describe('what moto lacks is asked for', () => {
         }),
       ),
     ],
-  ] as const)('%s, by the names that the templates give', (call, parameters) =>
+  ] as const)('%s uses the resource names from the templates', (call, parameters) =>
     expect(aws.asked.get(call)).toEqual(parameters),
   );
 
-  test('the newest backup of each volume of the region', () => {
+  test('the newest backup is looked up for each volume in the region', () => {
     const asked = (aws.asked.get('ListRecoveryPointsByBackupVault') ?? []) as readonly { resourceArn?: string }[];
     const volumes = asked.map(({ resourceArn }) => resourceArn);
     expect(new Set(volumes).size).toBe(RING_VOLUMES.length);
     for (const volume of volumes) expect(volume).toMatch(/^arn:aws:ec2:us-east-1:333333333333:volume\/vol-\w+$/);
   });
 
-  test('sessions, each on a machine', () => {
+  test('every SSM session targets an instance', () => {
     const sessions = aws.asked.get('StartSession') ?? [];
     expect(sessions.length).toBeGreaterThan(5);
     for (const session of sessions) expect(session).toMatchObject({ Target: INSTANCE });
@@ -158,7 +158,7 @@ describe('what moto lacks is asked for', () => {
     });
   });
 
-  test('by names of queues and of a vault that stand in templates', () => {
+  test('the queue and vault names exist in the templates', () => {
     const names = resourcesOf(stacks, 'AWS::SQS::Queue', 'AWS::Backup::BackupVault').map(
       ({ resource }) => resource.Properties?.['QueueName'] ?? resource.Properties?.['BackupVaultName'],
     );
@@ -168,11 +168,11 @@ describe('what moto lacks is asked for', () => {
   });
 });
 
-describe('a function that finds nothing', () => {
-  test('names no machine, rather than another one', async () =>
+describe('a shell function without a match', () => {
+  test('prints None instead of an unrelated instance', async () =>
     expect(await typedOne('machine nobody')).toEqual({ code: '0', text: 'None\n' }));
 
-  test('fails where there is no such stack', async () => {
+  test('fails if the stack does not exist', async () => {
     const answer = await typedOne('E=nobody; made services WebheadBalancerTargets');
     expect(answer?.text).toContain('does not exist');
     expect(answer?.code).not.toBe('0');

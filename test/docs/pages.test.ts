@@ -1,13 +1,13 @@
-/** What the README and the pages below `docs/` point to is there. */
+/** Checks the links, paths and npm scripts that the documentation refers to. */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { anchorOf } from '../../lib/monitoring/runbook.ts';
 
-const PAGES = ['README.md', ...readdirSync('docs').map((name) => `docs/${name}`)].filter((path) =>
-  path.endsWith('.md'),
-);
+const PAGES = ['.', 'docs', 'docs/decisions']
+  .flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)))
+  .filter((path) => path.endsWith('.md'));
 const FOLDERS = 'app|bench|bin|docs|lib|regions|test|tools';
 /** Adopters add and delete environments, and create the list of accepted changes when they first need it. */
 const OPTIONAL_FILE = /^regions\/((dev|loadtest|staging|prod)\.ts|accepted-changes\.txt)$/;
@@ -15,7 +15,7 @@ const OPTIONAL_FILE = /^regions\/((dev|loadtest|staging|prod)\.ts|accepted-chang
 const texts = new Map(PAGES.map((path) => [path, readFileSync(path, 'utf8')]));
 const scripts = Object.keys(JSON.parse(readFileSync('package.json', 'utf8')).scripts);
 
-test.each(PAGES)('%s: each link leads to a file, and to a heading of it', (page) => {
+test.each(PAGES)('%s: every link points to an existing file and heading', (page) => {
   const links = [...textOf(page).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = '']) => link);
   const broken = links.filter((link) => {
     if (/^https?:/.test(link)) return false;
@@ -26,7 +26,7 @@ test.each(PAGES)('%s: each link leads to a file, and to a heading of it', (page)
   expect(broken).toEqual([]);
 });
 
-test.each(PAGES)('%s: each file, folder and npm script that it names is there', (page) => {
+test.each(PAGES)('%s: every referenced path and npm script exists', (page) => {
   const text = textOf(page);
   const paths = [...text.matchAll(new RegExp(`\`((?:${FOLDERS})/[a-z0-9./-]+)\``, 'g'))].map(([, path = '']) => path);
   expect(paths.filter((path) => !existsSync(path) && !OPTIONAL_FILE.test(path))).toEqual([]);
@@ -34,7 +34,7 @@ test.each(PAGES)('%s: each file, folder and npm script that it names is there', 
   expect(named.filter((script) => !scripts.includes(script))).toEqual([]);
 });
 
-test('the page of commands has every npm script', () => {
+test('commands.md lists every npm script', () => {
   const text = textOf('docs/commands.md');
   expect(scripts.filter((script) => !new RegExp(`npm (run )?${script}\\b`).test(text))).toEqual([]);
 });

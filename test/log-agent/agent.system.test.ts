@@ -1,4 +1,4 @@
-/** The log agent against a server of RELP: the real rsyslogd, with the configuration that a machine writes for it. */
+/** Tests the real rsyslogd, with its generated configuration, against a test RELP server. */
 
 import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -25,7 +25,7 @@ import {
   untilArrived,
 } from './rig.ts';
 
-/** Several starts and ends of the agent, each of which may take ten seconds, on a machine that is busy with other tests. */
+/** Allows several agent restarts of up to ten seconds each on a busy host. */
 const TEST_MS_MAX = 300_000;
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -67,7 +67,7 @@ async function begin(port: number): Promise<Agent> {
   return agent;
 }
 
-/** Writes lines at the end of a segment, as a process of a service does. @returns the lines */
+/** Appends lines to a segment, as a service does. @returns the lines */
 function write(segment: string, count: number): readonly string[] {
   const [service = ''] = segment.split('/');
   mkdirSync(join(folders.segments, service), { recursive: true });
@@ -84,14 +84,14 @@ interface Cleaning {
   readonly log?: { error(fields: unknown): void };
 }
 
-/** Cleans a disk of 100 GB. */
+/** Runs the cleaner with a simulated 100 GB disk. */
 function clean({ now = Date.now(), freeBytes = 50e9, log = console }: Cleaning): Promise<void> {
   const disk = { bytes: 100e9, freeBytes };
   return cleanLogs({ folders, log: log as Log, now: () => now, hasAgent: true, disk });
 }
 
 test(
-  'lines of all services arrive as they stand, each with its machine, its file and its place there',
+  'lines from all services arrive unchanged, with their instance, file and offset',
   async () => {
     const server = await serve();
     await begin(server.port);
@@ -132,7 +132,7 @@ test(
 );
 
 test(
-  'what is no UTF-8, or too long, arrives all the same, replaced or cut',
+  'invalid UTF-8 is replaced and overlong lines are truncated',
   async () => {
     const server = await serve();
     mkdirSync(join(folders.segments, 'cassandra'));
@@ -148,7 +148,7 @@ test(
 );
 
 test(
-  'an agent that is stopped as a machine stops it leaves no line behind',
+  'a graceful shutdown delivers every line',
   async () => {
     const server = await serve();
     const agent = await begin(server.port);
@@ -161,15 +161,15 @@ test(
 );
 
 test.each(['SIGTERM', 'SIGKILL'] as const)(
-  'while the server is away new segments wait, and an agent that is ended by %s meanwhile loses nothing',
+  'no line is lost if the agent gets %s while the server is down',
   async (signal) => {
     const first = await serve();
     const agent = await begin(first.port);
     await untilArrived(first, write('webhead/1.log', 500));
     await first.close();
-    // A single line goes into the dead connection, so that the agent notes it as sent.
+    // One line is written to the dead connection, so the agent records it as sent.
     const dead = write('webhead/2.log', 1);
-    await until('its note', async () =>
+    await until('the state file', async () =>
       (await readPositions(folders.positions)).some(({ segment }) => segment.endsWith('webhead/2.log')),
     );
     const waiting = [...write('webhead/3.log', 300), ...write('tokenserver/1.log', 300)];
@@ -184,7 +184,7 @@ test.each(['SIGTERM', 'SIGKILL'] as const)(
 );
 
 test(
-  'a server with a certificate of another authority gets no line; the agent ends, and its successor sends all to the right one',
+  'the agent exits without sending to a server from another CA, and delivers everything after a restart',
   async () => {
     const stranger = await (await makeAuthority()).startServer();
     servers.push(stranger);
@@ -204,7 +204,7 @@ test(
 );
 
 test(
-  'an agent whose router takes the connection and then says nothing is ended after ten minutes, and its successor sends all',
+  'an agent stalled on a silent router is terminated after ten minutes, and delivers everything after a restart',
   async () => {
     let connections = 0;
     const silent = createServer(() => {
@@ -236,7 +236,7 @@ test(
 );
 
 test(
-  'an agent goes on when the cleaner had to make room while the server was away',
+  'the agent resumes after the cleaner deleted unsent segments during an outage',
   async () => {
     const first = await serve();
     const agent = await begin(first.port);
@@ -256,16 +256,16 @@ test(
 );
 
 test(
-  'the cleaner deletes what was sent a day ago, and nothing that was not',
+  'the cleaner deletes sent segments after a day and keeps unsent ones',
   async () => {
     const server = await serve();
     const agent = await begin(server.port);
-    // No process has this id, since ids are smaller.
+    // This PID is above the kernel's maximum, so no process has it.
     const sent = write('webhead/20261221T101500123Z-999999999.log', 50);
     await untilArrived(server, sent);
     const isNoted = async () =>
       (await readPositions(folders.positions)).some(({ offset }) => offset === sent.join('\n').length + 1);
-    await until('its note', isNoted);
+    await until('the state file', isNoted);
     await agent.end('SIGTERM');
     write('webhead/20261222T101500123Z-999999998.log', 50);
     const files = () => readdirSync(join(folders.segments, 'webhead')).toSorted();

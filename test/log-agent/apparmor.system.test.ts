@@ -1,4 +1,4 @@
-/** AppArmor's rule for the log agent, read by AppArmor's own parser. */
+/** Validates the log agent's AppArmor rules with apparmor_parser. */
 
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { APPARMOR_FOLDER, APPARMOR_PARSER, PROGRAM_ENVIRONMENT, UNPACK_MS_MAX, u
 
 const run = promisify(execFile);
 const RULE = readFileSync('app/units/picl-idp.apparmor', 'utf8');
-/** Debian's rsyslog has no profile. That of Ubuntu 24.04 takes up the rules of others in the same way. */
+/** Debian has no rsyslog profile. This one includes `rsyslog.d` in the same way as Ubuntu 24.04's. */
 const PROFILE = `include <tunables/global>
 profile rsyslogd /usr/sbin/rsyslogd {
   include <abstractions/base>
@@ -29,19 +29,19 @@ beforeAll(async () => {
 }, UNPACK_MS_MAX);
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** Reads the profile with a rule in it, and loads nothing into this machine's kernel. */
+/** Parses the profile with the given rules, without loading it into the kernel. */
 function parse(rule: string, ...options: readonly string[]) {
   writeFileSync(join(folder, 'rsyslog.d/picl-idp'), rule);
   const parameters = ['--skip-kernel-load', '--skip-cache', '--base', folder, ...options];
   return run(APPARMOR_PARSER, [...parameters, join(folder, 'usr.sbin.rsyslogd')], { env: PROGRAM_ENVIRONMENT });
 }
 
-test('the parser takes it as a part of the profile of rsyslogd, and refuses one with a mistake', async () => {
+test('the rules parse within the rsyslogd profile, and a typo is rejected', async () => {
   await parse(RULE);
   await expect(parse(RULE.replace(' rwk,', ' rwq,'))).rejects.toMatchObject({ code: 1 });
 });
 
-test('it opens the folders that the agent has beside the logs', async () => {
+test("the rules grant access to the agent's state and configuration directories", async () => {
   const { stdout } = await parse(RULE, '--preprocess');
   expect(stdout).toContain(`${LOG_FOLDERS.positions}/* rwk,`);
   expect(stdout).toContain(`${LOG_FOLDERS.configuration.replace('/run', '@{run}')}/* r,`);

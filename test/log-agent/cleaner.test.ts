@@ -1,4 +1,4 @@
-/** Which log files are deleted, and when: sent ones after a day, others only when there is no room left. */
+/** Tests log segment deletion: sent segments after a day, and unsent ones only when space runs out. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,11 +13,11 @@ import type { Log } from '../../app/platform/log.ts';
 const HOUR_MS = 3_600_000;
 const MIB = 2 ** 20;
 const NOW = Date.UTC(2026, 11, 22, 10);
-/** The segment of a process that has ended: no system has so many. */
+/** A segment whose PID is above the kernel's maximum, so its writer counts as exited. */
 const ENDED = '20261221T101500123Z-999999999.log';
 const ROOMY = { bytes: 100_000 * MIB, freeBytes: 50_000 * MIB };
 
-describe('the choice', () => {
+describe('segmentsToDelete', () => {
   const segment = (
     path: string,
     given: { hours: number; mebibytes?: number; isSent?: boolean; inUse?: boolean },
@@ -35,7 +35,7 @@ describe('the choice', () => {
   const chosen = (segments: readonly Segment[], disk = ROOMY) =>
     segmentsToDelete(segments, { disk, now: NOW }).map(({ path }) => path);
 
-  test('is what was sent and is older than a day', () =>
+  test('selects sent segments older than a day', () =>
     expect(
       chosen([
         segment('unsent', { hours: 90, isSent: false }),
@@ -45,7 +45,7 @@ describe('the choice', () => {
       ]),
     ).toEqual(['old']));
 
-  test('goes on above 2 GiB in all, with the oldest that was sent, until the rest fits', () =>
+  test('selects the oldest sent segments until the total is at most 2 GiB', () =>
     expect(
       chosen([
         segment('unsent', { hours: 9, mebibytes: 900, isSent: false }),
@@ -56,7 +56,7 @@ describe('the choice', () => {
       ]),
     ).toEqual(['first', 'second']));
 
-  test('goes on above 1,000 files, as a service leaves them that ends at each start, but takes few of those that wait', () => {
+  test('limits sent segments to 1,000 and unsent segments to 7,500', () => {
     const files = (count: number, isSent: boolean) =>
       Array.from({ length: count }, (_, index) =>
         segment(`${isSent} ${index}`, { hours: 9, mebibytes: 0.001, isSent }),
@@ -66,7 +66,7 @@ describe('the choice', () => {
     expect(chosen(files(7500, false))).toEqual([]);
   });
 
-  test('reaches lines that were never sent last of all, and never a file that is written to', () =>
+  test('selects unsent segments last, and never a segment in use', () =>
     expect(
       chosen(
         [
@@ -116,7 +116,7 @@ describe('the cleaner', () => {
     );
   };
 
-  test('keeps the last file of a process that runs, and deletes it when the process has ended', async () => {
+  test("keeps a process's newest segment until the process exits", async () => {
     const child = spawn(process.execPath, ['--eval', 'process.stdin.resume()'], {
       stdio: ['pipe', 'ignore', 'ignore'],
     });
@@ -130,8 +130,8 @@ describe('the cleaner', () => {
     expect(left()).toEqual([]);
   });
 
-  test('keeps the newest file of a program that does not name them for its process', async () => {
-    // Cassandra's, with numbers that are no ids of processes.
+  test('keeps the newest file if file names contain no PID', async () => {
+    // Cassandra's file names, in which the number is not a PID.
     for (const [name, hours] of [
       ['20261220-9.log', 27],
       ['20261220-10.log', 26],
@@ -142,7 +142,7 @@ describe('the cleaner', () => {
     expect(left()).toEqual(['20261220-10.log']);
   });
 
-  test('counts the lines that it had to delete unsent', async () => {
+  test('reports the number of unsent lines that it deleted', async () => {
     write(ENDED, { text: 'sent\nlost\nlost, too\n', sentBytes: 5 });
     await clean();
     expect(left()).toEqual([ENDED]);
@@ -151,7 +151,7 @@ describe('the cleaner', () => {
     expect(told).toEqual([{ lostLines: 2 }]);
   });
 
-  test('goes on when a file is gone that it had found, since a box deletes its old ones itself', async () => {
+  test('tolerates a file that is deleted concurrently', async () => {
     write(ENDED, { text: 'a line\n', sentBytes: 0, hours: 26 });
     write('20261221T101500124Z-999999999.log', { text: 'a line\n', sentBytes: 0 });
     const now = () => {
@@ -162,7 +162,7 @@ describe('the cleaner', () => {
     expect(left()).toEqual([]);
   });
 
-  test('has nothing to tell on a machine that sends no lines', async () => {
+  test('reports no lost lines on a host without an agent', async () => {
     write(ENDED, { text: 'a line\n', sentBytes: 0 });
     await clean({ hasAgent: false, freeBytes: 0 });
     expect([left(), told]).toEqual([[], []]);

@@ -1,9 +1,9 @@
-/** Settings of the log agent: what is missing or wrong is named, all at once. */
+/** Tests parsing and validation of the log agent's settings. */
 
 import { expect, test } from '@jest/globals';
 import { readLogAgentConfig } from '../../app/log-agent/config.ts';
 
-test('routers are read as a name and a port', () =>
+test('parses LOG_AGENT_ROUTERS into host and port', () =>
   expect(
     readLogAgentConfig({
       LOG_AGENT_ROLE: 'ring-node',
@@ -13,8 +13,8 @@ test('routers are read as a name and a port', () =>
     }),
   ).toMatchObject({ LOG_AGENT_ROUTERS: { host: 'logs.internal.example.org', port: 2514 } }));
 
-test('everything that is wrong is named at once', () => {
-  const allowed = 'the name and the port of the log routers, for example logs.internal.example.org:2514';
+test('reports all invalid settings together', () => {
+  const allowed = 'the host and port of the log routers, for example logs.internal.example.org:2514';
   const wrong = {
     LOG_AGENT_ROLE: 'Web head',
     LOG_AGENT_ROUTERS: 'logs.internal.example.org:70000',
@@ -23,7 +23,7 @@ test('everything that is wrong is named at once', () => {
   expect(() => readLogAgentConfig(wrong)).toThrow(
     [
       'settings are wrong:',
-      '  LOG_AGENT_ROLE: got "Web head", allowed: the role of a machine, for example webhead',
+      '  LOG_AGENT_ROLE: got "Web head", allowed: an instance role, for example webhead',
       '  LOG_AGENT_REGION: is missing, allowed: a region, for example us-east-1',
       `  LOG_AGENT_ROUTERS: got "logs.internal.example.org:70000", allowed: ${allowed}`,
       '  LOG_AGENT_CERTIFICATE: is missing, allowed: file:/ABSOLUTE/PATH or secretsmanager:NAME',

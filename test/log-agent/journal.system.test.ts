@@ -1,4 +1,4 @@
-/** Lines of the journal on their way through the log agent. */
+/** Tests how the log agent forwards systemd journal entries. */
 
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -22,14 +22,14 @@ import {
 
 const run = promisify(execFile);
 const TEST_MS_MAX = 180_000;
-/** Only root can show the agent another journal than that of this machine. CI is root, so that nothing is left unproven there. */
+/** Mounting a test journal needs root. CI runs as root and never skips the test. */
 const isRoot = process.getuid?.() === 0 || process.env['CI'] === 'true';
 if (!isRoot) process.stderr.write('NOT PROVEN: only root can mount a journal; run this file of tests as root\n');
 
 const BOOT = '0123456789abcdef0123456789abcdef';
 const BEGAN_AT = 1_798_000_000_000_000;
 const MACHINE_ID = readFileSync('/etc/machine-id', 'utf8').trim();
-/** In a mount namespace of its own, the agent finds the test's logs where those of the machine are. */
+/** Mounts the test's logs over /var/log in the agent's private mount namespace. */
 const MOUNT = 'mount --bind "$0" /var/log && { [ ! -d /run/log ] || mount -t tmpfs none /run/log; } && exec "$@"';
 
 const ENTRIES = [
@@ -75,7 +75,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 (isRoot ? test : test.skip)(
-  'each arrives with its unit, its boot, its time in microseconds and its severity',
+  'each entry arrives with its unit, boot id, timestamp in microseconds and severity',
   async () => {
     const authority = await makeAuthority();
     const server = await authority.startServer();
@@ -107,7 +107,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
   TEST_MS_MAX,
 );
 
-test('a place in it is set back by as many lines as are told, and once only', async () => {
+test('the cursor is rewound by the given number of entries, and only once', async () => {
   const file = join(folder, 'place');
   const read = async (...options: readonly string[]) =>
     (await run('journalctl', [`--directory=${journal}`, '--quiet', '--output=cat', ...options])).stdout;

@@ -1,4 +1,4 @@
-/** What a machine's log agent waits for before it is stopped, and in which order that happens. */
+/** Tests the log agent's flush at shutdown, and its systemd stop order. */
 
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,7 +24,7 @@ const segment = () => join(folders.segments, 'webhead/20261221T101500123Z-7.log'
 const noteSent = (bytes: number) =>
   writeFileSync(join(folders.positions, 'imfile-state:1'), JSON.stringify({ filename: segment(), curr_offs: bytes }));
 
-test('it waits for lines that are written, and not for those that come meanwhile', async () => {
+test('waits for existing lines, but not for lines written later', async () => {
   writeFileSync(segment(), 'a line\n');
   const waiting = waitUntilSent(folders, { msMax: 60_000 });
   const isOver = await Promise.race([waiting, new Promise((resolve) => setTimeout(resolve, 300, 'not yet'))]);
@@ -34,12 +34,12 @@ test('it waits for lines that are written, and not for those that come meanwhile
   expect(await waiting).toBe(true);
 });
 
-test('it does not wait for ever while routers are away', async () => {
+test('times out while the routers are down', async () => {
   writeFileSync(segment(), 'a line\n');
   expect(await waitUntilSent(folders, { msMax: 10 })).toBe(false);
 });
 
-test('it is stopped after every service that writes lines, none of which waits for more than the start of a process', () => {
+test('the agent stops after every service that logs, and does not delay their start', () => {
   const writing = serviceNames().filter(
     (name) => readUnit(name).has('LogsDirectory') && readUnit(name).get('Type')?.[0] !== 'oneshot',
   );

@@ -1,4 +1,4 @@
-/** The agent's notes on how far it has read: set back before a start, so that lines without an acknowledgement are sent again. */
+/** Tests rewinding the agent's read offsets, which makes it resend unacknowledged lines. */
 
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,19 +25,19 @@ async function offsetAfter(lines: number): Promise<number | undefined> {
 }
 
 test.each([
-  ['the begin of the last line', 'one\ntwo\nthree\n', 14, 1, 8],
-  ['the begin of the line before it', 'one\ntwo\nthree\n', 14, 2, 4],
-  ['the begin of the file when it has no more lines', 'one\ntwo\nthree\n', 14, 9, 0],
-  ['the begin of a line of which only a part was read', 'one\ntwo\nthree\n', 10, 1, 8],
-  ['a line further up for each empty one', 'one\n\n\ntwo\n\n', 11, 2, 0],
-  ['a place where lines are long', `${'a'.repeat(100_000)}\n${'b'.repeat(100_000)}\nc\n`, 200_004, 2, 100_001],
-])('leads back to %s', async (_what, text, offset, lines, expected) => {
+  ['the start of the last line', 'one\ntwo\nthree\n', 14, 1, 8],
+  ['the start of the second-to-last line', 'one\ntwo\nthree\n', 14, 2, 4],
+  ['the start of a file with too few lines', 'one\ntwo\nthree\n', 14, 9, 0],
+  ['the start of a partly read line', 'one\ntwo\nthree\n', 10, 1, 8],
+  ['an earlier line when there are empty lines', 'one\n\n\ntwo\n\n', 11, 2, 0],
+  ['the start of a very long line', `${'a'.repeat(100_000)}\n${'b'.repeat(100_000)}\nc\n`, 200_004, 2, 100_001],
+])('rewinds to %s', async (_what, text, offset, lines, expected) => {
   writeFileSync(segment, text);
   noteOffset(offset);
   expect(await offsetAfter(lines)).toBe(expected);
 });
 
-test('it is set back once only, until the agent has noted a new one', async () => {
+test('rewinds only once until the agent saves a new offset', async () => {
   writeFileSync(segment, 'one\ntwo\nthree\n');
   noteOffset(14);
   expect([await offsetAfter(1), await offsetAfter(1)]).toEqual([8, 8]);
@@ -45,13 +45,13 @@ test('it is set back once only, until the agent has noted a new one', async () =
   expect(await offsetAfter(2)).toBe(4);
 });
 
-test('a note on a segment that is gone is deleted, since another file may get its inode', async () => {
+test('deletes the state file of a missing segment, whose inode can be reused', async () => {
   noteOffset(14);
   expect(await offsetAfter(1)).toBeUndefined();
   expect(readdirSync(join(folder, 'notes'))).toEqual([]);
 });
 
-test('a note that a kill has cut says nothing, and neither does a folder that is not there', async () => {
+test('ignores corrupt state files and a missing directory', async () => {
   note('');
   note('{ "filename": "/var/lo', 'imfile-state:18');
   note('{ "filename": 17 }', 'imfile-state:19');

@@ -1,4 +1,4 @@
-/** `machine.js log-agent`, as the agent's unit runs it before each start, on a machine where something is missing. */
+/** Tests the error exits of `machine.js log-agent`, which the agent's unit runs before each start. */
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -13,7 +13,7 @@ const SETTINGS = {
   LOG_AGENT_CERTIFICATE: 'file:/nonexistent/log-agent.json',
 };
 
-test('without its secret it ends with 1, and says which one is missing', async () => {
+test('exits with 1 and names the secret if it is missing', async () => {
   const known = { 'instance-id': 'i-0123456789abcdef0', 'placement/availability-zone': 'us-east-1a' };
   const metadata = await startMetadata(known);
   const env = { PATH: process.env['PATH'], AWS_EC2_METADATA_SERVICE_ENDPOINT: metadata.url, ...SETTINGS };
@@ -22,7 +22,7 @@ test('without its secret it ends with 1, and says which one is missing', async (
   await expect(ended).rejects.toMatchObject({ code: 1, stdout: expect.stringContaining(message) });
 });
 
-test('with wrong settings it ends with 78, before it asks anybody', async () => {
+test('exits with 78 on invalid settings, before any network call', async () => {
   const env = { PATH: process.env['PATH'], ...SETTINGS, LOG_AGENT_ROUTERS: '' };
   const ended = run(process.execPath, ['app/machine/main.ts', 'log-agent'], { env });
   await expect(ended).rejects.toMatchObject({

@@ -1,21 +1,21 @@
-/** A server of RELP over TLS that keeps each frame it is sent: the other end of the log agent. */
+/** A test RELP server with TLS that records the log agent's frames. */
 
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
 
 export interface RelpServer {
   readonly port: number;
-  /** What came, in its order. */
+  /** Received frames, in order. */
   readonly frames: readonly string[];
-  /** Reasons for which connections were refused. */
+  /** Error messages of rejected TLS handshakes. */
   readonly refusals: readonly string[];
-  /** Connections that were opened, also those that brought nothing. */
+  /** The number of connections opened, including those that sent nothing. */
   readonly connections: () => number;
-  /** Ends every connection and listens no longer. */
+  /** Closes all connections and stops listening. */
   close(): Promise<void>;
 }
 
-/** One frame of the agent. */
+/** The JSON payload of one frame from the agent. */
 export interface Envelope {
   readonly machine: string;
   readonly role: string;
@@ -43,7 +43,7 @@ export function envelopeOf(frame: string): Envelope {
   return JSON.parse(frame) as Envelope;
 }
 
-/** Starts a server that takes frames from whoever has a certificate of its authority. @param port 0 picks a free one. */
+/** Starts a server that requires a client certificate from its CA. @param port 0 picks a free port. */
 export async function startRelpServer(identity: ServerIdentity, port = 0): Promise<RelpServer> {
   const frames: string[] = [];
   const refusals: string[] = [];
@@ -82,7 +82,7 @@ export async function startRelpServer(identity: ServerIdentity, port = 0): Promi
   };
 }
 
-/** Acknowledges each frame after it was kept, as a router does. */
+/** Records each frame and then acknowledges it, as a router does. */
 function takeFrames(socket: TLSSocket, keep: (text: string) => void): void {
   let waiting = Buffer.alloc(0);
   // The agent may be killed at any time.
@@ -103,7 +103,7 @@ function takeFrames(socket: TLSSocket, keep: (text: string) => void): void {
 function firstFrame(bytes: Buffer) {
   const [header, transaction = '', command = '', dataLength = ''] = HEADER.exec(bytes.toString('latin1', 0, 64)) ?? [];
   if (header === undefined) return undefined;
-  // A frame without data has no space before its end.
+  // A frame without data has no space after its length.
   const start = header.length + (Number(dataLength) === 0 ? 0 : 1);
   const end = start + Number(dataLength);
   if (bytes.length <= end) return undefined;

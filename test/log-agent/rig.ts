@@ -1,4 +1,4 @@
-/** What tests of the log agent need around it: the real rsyslogd, certificates, and folders like those of a machine. */
+/** Test fixtures for the log agent: a real rsyslogd, certificates, and an instance's directory layout. */
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,11 +21,11 @@ const run = promisify(execFile);
 const UNIT = 'picl-idp-log-agent.service';
 const ADDRESS = '127.0.0.1';
 export const MACHINE = 'i-0123456789abcdef0';
-/** How long the programs may take to be unpacked, which downloads them once. */
+/** Includes downloading the programs on first use. */
 export const UNPACK_MS_MAX = 180_000;
-/** Above all that a busy machine needs for some thousand lines. */
+/** Enough for a few thousand lines on a busy host. */
 const ARRIVAL_MS_MAX = 120_000;
-/** What the agent's unit gives it. */
+/** The stop timeout of the agent's unit. */
 const STOP_MS_MAX = 20_000;
 
 const PROGRAMS = join(process.cwd(), '.cache/log-agent');
@@ -34,7 +34,7 @@ const RSYSLOGD = join(PROGRAMS, 'usr/sbin/rsyslogd');
 export const APPARMOR_PARSER = join(PROGRAMS, 'usr/sbin/apparmor_parser');
 export const APPARMOR_FOLDER = join(PROGRAMS, 'etc/apparmor.d');
 export const JOURNAL_WRITER = join(PROGRAMS, 'usr/lib/systemd/systemd-journal-remote');
-/** The environment in which these programs find what they load. */
+/** Lets the unpacked programs find their shared libraries. */
 export const PROGRAM_ENVIRONMENT = { PATH: process.env['PATH'], LD_LIBRARY_PATH: LIBRARIES };
 
 /** Unpacks the programs, unless an earlier test has. */
@@ -42,7 +42,7 @@ export async function unpackPrograms(): Promise<void> {
   await run('tools/unpack-log-agent.sh');
 }
 
-/** A machine's folders, below one of the test. */
+/** Creates an instance's log directories under a test directory. */
 export function makeFolders(folder: string): LogFolders {
   const folders = {
     segments: join(folder, 'segments'),
@@ -54,9 +54,9 @@ export function makeFolders(folder: string): LogFolders {
 }
 
 export interface Authority {
-  /** Starts a server with a certificate of this authority. @param port 0 picks a free one. */
+  /** Starts a server with a certificate from this CA. @param port 0 picks a free port. */
   startServer(port?: number): Promise<RelpServer>;
-  /** Write the secret of an agent, or of a router. @returns how settings refer to it. */
+  /** These write an agent's or a router's certificate secret. @returns the secret reference for settings. */
   writeAgentSecret(folder: string): Promise<string>;
   writeRouterSecret(folder: string): Promise<string>;
 }
@@ -86,21 +86,21 @@ interface AgentOptions {
   readonly port: number;
   /** @default MACHINE */
   readonly machine?: string;
-  /** Runs the agent, for example where other files are mounted. @default runs it as it is */
+  /** A command prefix, for example to enter a mount namespace. @default none */
   readonly wrapper?: readonly string[];
 }
 
 export interface Agent {
-  /** What rsyslogd said. */
+  /** Returns rsyslogd's output so far. */
   readonly said: () => string;
-  /** Comes with the exit code when the agent's unit would end by itself. */
+  /** Resolves to the exit code of the unit's command. */
   readonly ended: Promise<number | null>;
   end(signal: 'SIGTERM' | 'SIGKILL'): Promise<void>;
 }
 
 const silentLog = { info: () => {}, warn: () => {}, error: () => {}, fatal: () => {} } as unknown as Log;
 
-/** Prepares an agent and starts it by the command of its unit. */
+/** Prepares an agent and starts it with its unit's ExecStart command. */
 export async function startAgent(options: AgentOptions): Promise<Agent> {
   const { folders, secret, port, machine = MACHINE, wrapper = [] } = options;
   const config = {
@@ -130,9 +130,9 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   return { said: () => said, ended, end };
 }
 
-/** With the folders of the test, and the programs that were unpacked. */
+/** Returns the unit's command, rewritten for the test's directories and the unpacked programs. */
 function commandOfUnit(folders: LogFolders, processIdFile: string): string {
-  // Without what prepares it.
+  // Drop the preparation step, which the caller has already run.
   const [, command = ''] =
     /^\/bin\/sh -c '\S+node .* log-agent && (.*)'$/.exec(readUnit(UNIT).get('ExecStart')?.[0] ?? '') ?? [];
   return (
@@ -140,17 +140,17 @@ function commandOfUnit(folders: LogFolders, processIdFile: string): string {
       .replace('/usr/sbin/rsyslogd', `${RSYSLOGD} -M ${join(LIBRARIES, 'rsyslog')}`)
       .replace('-i NONE', `-i ${processIdFile}`)
       .replaceAll(LOG_FOLDERS.configuration, folders.configuration)
-      // As systemd reads it.
+      // Unescape `$$` as systemd does.
       .replaceAll('$$', () => '$')
   );
 }
 
-/** As systemd ends it: what does not stop by itself is killed. */
+/** Stops a process as systemd does: the signal first, then SIGKILL after a timeout. */
 async function endProcess(processId: number, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
   const isGone = () => {
     try {
       process.kill(processId, 0);
-      // Nobody may have asked for its end yet.
+      // The process may be a zombie that has not been reaped yet.
       return /^\d+ \(rsyslogd\) Z/.test(readFileSync(`/proc/${processId}/stat`, 'utf8'));
     } catch {
       return true;
@@ -158,11 +158,11 @@ async function endProcess(processId: number, signal: 'SIGTERM' | 'SIGKILL'): Pro
   };
   if (isGone()) return;
   process.kill(processId, signal);
-  await until('its end', isGone, { msMax: STOP_MS_MAX }).catch(() => process.kill(processId, 'SIGKILL'));
-  await until('its end', isGone);
+  await until('the agent to exit', isGone, { msMax: STOP_MS_MAX }).catch(() => process.kill(processId, 'SIGKILL'));
+  await until('the agent to exit', isGone);
 }
 
-/** Waits until a server has each of the lines. @returns how often each line came, also others. */
+/** Waits until the server has received all the lines. @returns the receive count of every line seen. */
 export async function untilArrived(server: RelpServer, lines: readonly string[]): Promise<ReadonlyMap<string, number>> {
   const missing = new Set(lines);
   const times = new Map<string, number>();

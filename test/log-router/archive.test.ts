@@ -1,4 +1,4 @@
-/** The archive of all lines, in a bucket. */
+/** Tests archiving log lines in S3. */
 
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -43,7 +43,7 @@ afterEach(async () => {
 
 interface StartOptions {
   readonly objectBytesMax?: number;
-  /** Makes a reader that fails of the real one. */
+  /** Wraps the real reader to inject failures. */
   readonly faulty?: (reader: QueueReader) => QueueReader;
 }
 
@@ -82,13 +82,13 @@ function hasBytes(pipe: number): boolean {
   }
 }
 
-/** Of this process. */
+/** Lists the files that this process has open. */
 const openFiles = () =>
   readdirSync('/proc/self/fd').flatMap((descriptor) => {
     try {
       return [readlinkSync(`/proc/self/fd/${descriptor}`)];
     } catch {
-      // That of the listing itself.
+      // The directory listing's own descriptor is already closed.
       return [];
     }
   });
@@ -96,7 +96,7 @@ const line = (id: string) => Buffer.from(envelope({ id, time: '2026-12-22T09:59:
 const idsIn = (key: string, which = 0) => linesOf(s3.objects.get(key)?.[which]).map(({ id }) => id);
 const KEY = '/lines/log-router-1/2026/12/22/10-0000000000000000.json.gz';
 
-test('the lines that arrived in an hour are one object, written when the hour is over', async () => {
+test('uploads one object per arrival hour, after the hour ends', async () => {
   await queue.append([line('a'), line('b')]);
   now = at('10:59:59');
   await queue.append([line('c')]);
@@ -111,7 +111,7 @@ test('the lines that arrived in an hour are one object, written when the hour is
   await until('an empty queue', async () => (await reader.waiting()).bytes === 0);
 });
 
-test('a large hour is cut into objects, and no line is in two', async () => {
+test('splits a large hour into several objects without duplicating lines', async () => {
   await stop();
   await start({ objectBytesMax: 400 });
   await queue.append(['a', 'b', 'c', 'd', 'e'].map(line));
@@ -122,7 +122,7 @@ test('a large hour is cut into objects, and no line is in two', async () => {
   expect(s3.objects.size).toBe(3);
 });
 
-test('lines wait while the bucket takes none', async () => {
+test('retries while S3 rejects the upload', async () => {
   s3.nextFailures.push(503, 403, 500);
   await queue.append([line('a')]);
   now = at('11:30:00');
@@ -132,7 +132,7 @@ test('lines wait while the bucket takes none', async () => {
   expect(idsIn(KEY)).toEqual(['a']);
 });
 
-test('lines do not wait for ever for a file that fails while it has no room for them', async () => {
+test('add() rejects if the file write fails under backpressure', async () => {
   const path = join(folder, 'pipe');
   expect(spawnSync('mkfifo', [path]).status).toBe(0);
   const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -143,7 +143,7 @@ test('lines do not wait for ever for a file that fails while it has no room for 
   await outcome;
 });
 
-test('a queue that cannot be read again and again leaves no file open', async () => {
+test('repeated queue read errors leak no file descriptors', async () => {
   await stop();
   let failures = 5;
   await start({
@@ -164,13 +164,13 @@ test('a queue that cannot be read again and again leaves no file open', async ()
   await until('a single open file', () => openFiles().filter((path) => path.startsWith(`${folder}/next`)).length === 1);
 });
 
-test('an object that is sent again has the same key and the same bytes', async () => {
+test('a repeated upload has the same key and content', async () => {
   await queue.append([line('a'), line('b')]);
   now = at('11:30:00');
   queue.wake();
   await until('the object', () => s3.objects.size === 1);
   await stop();
-  // As if the router had been killed before it noted its position.
+  // Simulate a crash before the router saved its position.
   await rm(join(folder, 'archive.position'), { force: true });
   await start();
   await until('the second copy', () => s3.objects.get(KEY)?.length === 2);

@@ -1,4 +1,4 @@
-/** Signatures of requests to AWS, by the examples of its documentation. */
+/** Tests SigV4 signing against the example in the AWS documentation. */
 
 import { expect, test } from '@jest/globals';
 import { bucketUrl, createRequestSigner } from '../../app/log-router/aws-requests.ts';
@@ -23,7 +23,7 @@ test('a request to S3 has the signature of the documented example', async () => 
   );
 });
 
-test('a bucket is at AWS, or where the variable of the AWS SDK says', () => {
+test('the bucket URL defaults to AWS and honors AWS_ENDPOINT_URL_S3', () => {
   expect(bucketUrl('lines', 'us-east-1', {})).toBe('https://lines.s3.us-east-1.amazonaws.com');
   expect(bucketUrl('lines', 'us-east-1', { AWS_ENDPOINT_URL_S3: 'http://127.0.0.1:1' })).toBe(
     'http://127.0.0.1:1/lines',

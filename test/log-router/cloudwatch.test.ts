@@ -1,4 +1,4 @@
-/** The call that brings figures to CloudWatch. */
+/** Tests the log router's PutMetricData call. */
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -30,7 +30,7 @@ afterAll(() => {
   server.closeAllConnections();
 });
 
-test('all figures of a minute are one call, in the namespace of the settings', async () => {
+test('sends all data points in one call, in the configured namespace', async () => {
   const { put, close } = await openCloudWatch({ namespace: 'picl-idp/test', region: 'us-east-1' });
   const data = [
     { MetricName: 'LinesRefused', Value: 2 },

@@ -1,4 +1,4 @@
-/** Settings of a log router. */
+/** Tests validation of the log router's settings. */
 
 import { expect, test } from '@jest/globals';
 import { readLogRouterConfig } from '../../app/log-router/config.ts';
@@ -15,10 +15,10 @@ const GOOD = {
   LOG_ROUTER_SEARCH_DAYS_KEPT: '14',
 };
 
-test('a router without an archive is a router', () =>
+test('the archive bucket is optional', () =>
   expect(readLogRouterConfig(GOOD)).toMatchObject({ LOG_ROUTER_PORT: 2514, LOG_ROUTER_SEARCH_DAYS_KEPT: 14 }));
 
-test('every wrong setting is named at once', () => {
+test('reports all invalid settings together', () => {
   const wrong = {
     ...GOOD,
     LOG_ROUTER_NAME: '../x',
@@ -30,7 +30,7 @@ test('every wrong setting is named at once', () => {
       'settings are wrong:',
       '  LOG_ROUTER_NAME: got "../x", allowed: a name of lower-case letters, digits and dashes, for example log-router-1',
       '  LOG_ROUTER_QUEUE_FOLDER: got "queues", allowed: an absolute path',
-      '  LOG_ROUTER_ARCHIVE_BUCKET: got "S3", allowed: the name of a bucket',
+      '  LOG_ROUTER_ARCHIVE_BUCKET: got "S3", allowed: an S3 bucket name',
       '  LOG_ROUTER_SEARCH_URI: is no setting, did you mean LOG_ROUTER_SEARCH_URL?',
     ].join('\n'),
   );

@@ -1,4 +1,4 @@
-/** What is searched of the lines that agents send. */
+/** Tests the conversion of agents' frames into OpenSearch documents. */
 
 import { describe, expect, test } from '@jest/globals';
 import { documentOf } from '../../app/log-router/documents.ts';
@@ -10,7 +10,7 @@ const FILE = 'ring-node/20261222T101500123Z-4711.log';
 const read = (frame: object | string, arrivedAt = ARRIVED_AT) =>
   documentOf({ frame: Buffer.from(typeof frame === 'string' ? frame : JSON.stringify(frame)), arrivedAt });
 
-test('a line of JSON keeps its fields, its id and its time, and says where it comes from', () => {
+test("a JSON line keeps its fields, id and time, and gets the agent's origin fields", () => {
   const line = { level: 30, time: '2026-12-22T11:00:00.000Z', id: 'a1-7', msg: 'listening', port: 443, role: 'forged' };
   expect(read({ ...ORIGIN, file: FILE, offset: 12, line: JSON.stringify(line) })).toEqual({
     id: 'a1-7',
@@ -19,7 +19,7 @@ test('a line of JSON keeps its fields, its id and its time, and says where it co
   });
 });
 
-test("a line of Cassandra's has its own time and level", () => {
+test('time and level are parsed from a Cassandra log line', () => {
   const line = '2026-12-22T11:00:00.123Z WARN [main] StorageService - Not starting gossip | at x';
   expect(read({ ...ORIGIN, file: FILE, offset: 0, line }).members).toMatchObject({
     time: '2026-12-22T11:00:00.123Z',
@@ -28,7 +28,7 @@ test("a line of Cassandra's has its own time and level", () => {
   });
 });
 
-test('a line of the journal has the time and the severity that the journal gives it', () => {
+test("a journal entry gets the journal's timestamp and severity", () => {
   const journal = { file: 'journal', unit: 'ssh.service', boot: 'b0', at: '1797937200123456', severity: 3 };
   expect(read({ ...ORIGIN, ...journal, line: 'Failed to start' }).members).toMatchObject({
     time: new Date(1_797_937_200_123).toISOString(),
@@ -38,20 +38,20 @@ test('a line of the journal has the time and the severity that the journal gives
   });
 });
 
-test('two lines of the journal stay two, also when their programs gave them the same id', () => {
+test('journal entries with the same id field get distinct document ids', () => {
   const journal = { ...ORIGIN, file: 'journal', unit: 'other.service', boot: 'b0', line: '{"id":"1"}' };
   const [first, second] = [1, 2].map((at) => read({ ...journal, at: 1_797_937_200_123_000 + at }));
   expect(first?.id).not.toBe(second?.id);
   expect(first?.members).toMatchObject({ id: first?.id });
 });
 
-test('text without a time has that of its file', () =>
+test("a text line without a timestamp gets its segment's start time", () =>
   expect(read({ ...ORIGIN, file: FILE, offset: 5, line: 'Killed' }).members).toMatchObject({
     time: '2026-12-22T10:15:00.123Z',
     msg: 'Killed',
   }));
 
-describe('the id of a line without one', () => {
+describe('a derived id', () => {
   const sent = { ...ORIGIN, file: FILE, offset: 5, line: 'Killed' };
   const idOf = (...parameters: Parameters<typeof read>) => read(...parameters).id;
 
@@ -61,7 +61,7 @@ describe('the id of a line without one', () => {
   });
 
   test.each([{ offset: 6 }, { machine: 'i-0124' }, { file: 'other' }, { line: 'killed' }])(
-    'is another one with %j',
+    'changes with %j',
     (change) => expect(idOf({ ...sent, ...change })).not.toBe(idOf(sent)),
   );
 });
@@ -71,7 +71,12 @@ test.each(['no envelope', '{"half":', '[1]', '{"machine":"i-0123"}'])('%j is kep
   expect(read(text).id).not.toBe(read(text, ARRIVED_AT + 1).id);
 });
 
-test.each(['soon', '1999-01-01', '+275760-09-13', null])('a line whose time is %j has that of its file', (time) => {
-  const line = JSON.stringify({ time, msg: 'x' });
-  expect(read({ ...ORIGIN, file: FILE, offset: 0, line }).members).toMatchObject({ time: '2026-12-22T10:15:00.123Z' });
-});
+test.each(['soon', '1999-01-01', '+275760-09-13', null])(
+  "a line with the invalid time %j gets its segment's start time",
+  (time) => {
+    const line = JSON.stringify({ time, msg: 'x' });
+    expect(read({ ...ORIGIN, file: FILE, offset: 0, line }).members).toMatchObject({
+      time: '2026-12-22T10:15:00.123Z',
+    });
+  },
+);

@@ -1,4 +1,4 @@
-/** A bucket of S3 that takes what is put, if its hash is right, and can be told to fail. */
+/** A fake S3 server that verifies payload hashes and supports injected failures. */
 
 import { createHash } from 'node:crypto';
 import { createServer } from 'node:http';
@@ -7,9 +7,9 @@ import { gunzipSync } from 'node:zlib';
 
 export interface FakeS3 {
   readonly url: string;
-  /** Of each key, all that was put under it. */
+  /** Every body uploaded to each key. */
   readonly objects: ReadonlyMap<string, readonly Buffer[]>;
-  /** Statuses of the next answers. Nothing is stored with them. */
+  /** Error statuses for the next requests, which then store nothing. */
   readonly nextFailures: number[];
   close(): void;
 }
@@ -41,7 +41,7 @@ export async function startFakeS3(): Promise<FakeS3> {
   };
 }
 
-/** The lines of an object of the archive. */
+/** Decompresses and parses an archive object. */
 export function linesOf(object: Buffer | undefined): readonly Readonly<Record<string, unknown>>[] {
   const text = object === undefined ? '' : gunzipSync(object).toString();
   return text

@@ -1,30 +1,30 @@
-/** A search that can be told how to answer. It stores lines as OpenSearch does: a document is created once. */
+/** A fake OpenSearch with injectable failures. Like the real one, it creates each document id only once. */
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 export interface FakeSearch {
   readonly url: string;
-  /** Each document by its index and id. */
+  /** Stored documents, keyed by index and id. */
   readonly documents: ReadonlyMap<string, Readonly<Record<string, unknown>>>;
-  /** Lines of each bulk that came, also of those that were refused. */
+  /** The line count of each bulk request, including rejected ones. */
   readonly bulks: readonly number[];
   hasTemplate: boolean;
-  /** How often it was asked for the template. */
+  /** The number of requests for the index template. */
   templateQuestions: number;
-  /** Answers the next bulks, one after the other, until none is left. */
+  /** Failures to inject into the next bulk requests, in order. */
   readonly nextAnswers: BulkAnswer[];
-  /** Answers each bulk that has this text with status 413. */
+  /** Bulk requests that contain this text get status 413. */
   tooLarge: string | undefined;
-  /** Refuses a line for good or for now. Undefined: it is taken. */
+  /** Returns a per-item error for a document, or undefined to accept it. */
   judge: (document: string) => { readonly status: number; readonly type: string } | undefined;
   close(): void;
 }
 
 type BulkAnswer =
-  /** The whole request is refused. */
+  /** Rejects the whole request. */
   | { readonly status: number }
-  /** The connection ends, before or after the lines are stored. */
+  /** Drops the connection before or after storing the lines. */
   | { readonly drops: 'before' | 'after' };
 
 export async function startFakeSearch(): Promise<FakeSearch> {

@@ -1,4 +1,4 @@
-/** Sends lines by RELP, as a log agent does, and knows which ones have an answer. */
+/** A test RELP client that sends lines like a log agent and counts acknowledgements. */
 
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,11 +15,11 @@ export interface LogIdentities {
   readonly authority: CertifiedKey;
   readonly router: CertifiedKey;
   readonly agent: CertifiedKey;
-  /** The setting that names the router's. */
+  /** The secret reference for the router's certificate. */
   readonly reference: string;
 }
 
-/** Makes an authority, the router's certificate and an agent's, and writes the router's secret below the folder. */
+/** Creates a CA with router and agent certificates, and writes the router's secret into the folder. */
 export async function makeIdentities(folder: string): Promise<LogIdentities> {
   const now = Date.now();
   const authority = await createAuthority('logs', now);
@@ -39,11 +39,11 @@ export async function writeIdentity(path: string, authority: CertifiedKey, own: 
 
 export interface LineSender {
   readonly socket: TLSSocket;
-  /** Everything that the router has answered. */
+  /** The router's most recent responses, as raw text. */
   answers(): string;
-  /** Sends lines, and returns without an answer. */
+  /** Sends lines without waiting for acknowledgements. */
   send(lines: readonly string[]): void;
-  /** How many lines have been answered. */
+  /** The number of acknowledged lines. */
   acknowledged(): number;
   readonly closed: Promise<void>;
 }
@@ -73,7 +73,7 @@ export async function openSender(
     socket.once('secureConnect', resolve);
     socket.once('error', reject);
   });
-  // Later ends are seen by `closed`.
+  // Later errors are observed through `closed`.
   socket.on('error', () => undefined);
   const offer = 'relp_version=0\nrelp_software=test\ncommands=syslog';
   socket.write(`1 open ${offer.length} ${offer}\n`);
@@ -92,7 +92,7 @@ export async function openSender(
   };
 }
 
-/** A line as an agent sends it. @param fields of the line itself */
+/** Wraps a log line in an agent's envelope. @param fields the log line's own fields */
 export function envelope(fields: object, origin: object = {}): string {
   const at = { machine: 'i-0123', role: 'webhead', region: 'us-east-1', release: 'abcdef012345' };
   return JSON.stringify({

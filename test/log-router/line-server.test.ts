@@ -1,4 +1,4 @@
-/** The router's end of the connections over which lines come. */
+/** Tests the log router's RELP server. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
@@ -43,22 +43,22 @@ beforeEach(async () => {
 });
 afterEach(() => server.close());
 
-test('lines are answered once they are stored, and not before', async () => {
+test('acknowledges lines only after they are stored', async () => {
   const disk = Promise.withResolvers<void>();
   mayStore = disk.promise;
   const sender = await openSender(server.port, ours);
   sender.send(['a', 'b\nc', 'ä']);
-  await until('the answer to the session', () => sender.answers().includes('commands=syslog'));
+  await until('the response to open', () => sender.answers().includes('commands=syslog'));
   expect([stored, sender.acknowledged()]).toEqual([[], 0]);
   disk.resolve();
-  await until('three answers', () => sender.acknowledged() === 3);
+  await until('three acknowledgements', () => sender.acknowledged() === 3);
   expect(stored).toEqual(['a', 'b\nc', 'ä']);
   sender.socket.end('9 close 0\n');
   await sender.closed;
   expect(sender.answers()).toMatch(/9 rsp 0\n0 serverclose 0\n$/);
 });
 
-test('a sender whose lines cannot be stored is cut off without an answer', async () => {
+test('disconnects without acknowledging if lines cannot be stored', async () => {
   mayStore = Promise.reject(new Error('no room'));
   mayStore.catch(() => undefined);
   const sender = await openSender(server.port, ours);
@@ -68,26 +68,26 @@ test('a sender whose lines cannot be stored is cut off without an answer', async
   expect(logged()).toContain('no room');
 });
 
-test('a certificate of another authority sends no line', async () => {
+test('rejects a client certificate from another CA', async () => {
   const other = await makeIdentities(await mkdtemp(join(folder, 'other-')));
   const sender = await openSender(server.port, { authority: ours.authority, agent: other.agent }).catch(
     () => undefined,
   );
   sender?.send(['forged']);
   await sender?.closed;
-  await until('a line in the log', () => logged().includes('a sender was refused'));
+  await until('a line in the log', () => logged().includes('rejected a sender'));
   expect(stored).toEqual([]);
 });
 
-test('a health check, which connects and says nothing, is not logged', async () => {
+test('does not log a TCP health check', async () => {
   const socket = connect(server.port, '127.0.0.1');
   await new Promise<void>((resolve) => socket.once('connect', resolve));
   socket.end();
   await new Promise<void>((resolve) => socket.once('close', () => resolve()));
-  // The server has taken the next connection only after the end of that one.
+  // A round trip on a second connection ensures that the server has handled the first.
   const sender = await openSender(server.port, ours);
   sender.send(['a']);
-  await until('an answer', () => sender.acknowledged() === 1);
+  await until('an acknowledgement', () => sender.acknowledged() === 1);
   expect(logged()).toBe('');
 });
 
@@ -99,12 +99,12 @@ test('a renewed certificate is used without a restart', async () => {
   const after = await openSender(server.port, renewed);
   before.send(['old']);
   after.send(['new']);
-  await until('both answers', () => before.acknowledged() + after.acknowledged() === 2);
+  await until('both acknowledgements', () => before.acknowledged() + after.acknowledged() === 2);
   expect(stored.sort()).toEqual(['new', 'old']);
   await writeIdentity(ours.reference.slice('file:'.length), ours.authority, ours.router);
 });
 
-test('bytes that are no RELP end the connection', async () => {
+test('closes the connection on invalid RELP', async () => {
   const sender = await openSender(server.port, ours);
   sender.socket.write('GET / HTTP/1.1\r\n\r\n');
   await sender.closed;
@@ -112,16 +112,16 @@ test('bytes that are no RELP end the connection', async () => {
   expect(logged()).toContain('a frame must begin with NUMBER COMMAND LENGTH');
 });
 
-test('a server that stops tells its senders, and stores what has arrived', async () => {
+test('on shutdown, stores received lines and sends serverclose', async () => {
   const sender = await openSender(server.port, ours);
   sender.send(['a']);
-  await until('an answer', () => sender.acknowledged() === 1);
+  await until('an acknowledgement', () => sender.acknowledged() === 1);
   await server.close();
   await sender.closed;
   expect(sender.answers()).toMatch(/0 serverclose 0\n$/);
 });
 
-test('stalled and malformed frames neither raise the bound of 64 MiB nor lock out another sender', async () => {
+test('stalled and malformed frames stay within the 64 MiB limit and do not block other senders', async () => {
   const begin = async (end: string) => {
     const sender = await openSender(server.port, ours);
     sender.socket.write(`2 syslog ${2 ** 20} ${'x'.repeat(2 ** 20 - 1)}${end}`);

@@ -1,4 +1,4 @@
-/** Figures for alarms, out of log lines and of the router itself. */
+/** Tests the CloudWatch metrics that the router extracts from logs and reports about itself. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -67,7 +67,7 @@ const line = (fields: object, seconds = 0) =>
   Buffer.from(envelope({ id: crypto.randomUUID(), time: new Date(NOW + seconds * 1000).toISOString(), ...fields }));
 const found = (name: string) => calls.flat().filter(({ MetricName }) => MetricName === name);
 
-test('figures of all machines are added up for each minute', async () => {
+test('aggregates the metrics of all instances per minute', async () => {
   await queue.append([
     line({ figures: { 'restarts.worker': 1, 'restarts.stretcher': 2, 'requests.5xx': 9 } }),
     line({ figures: { 'restarts.worker': 4 } }, 59),
@@ -75,7 +75,7 @@ test('figures of all machines are added up for each minute', async () => {
     line({ figures: { 'requests.2xx': 8 } }, 120),
     line({ msg: 'no figures' }),
   ]);
-  await until('the figures', () => found('ProcessesRestarted').length > 0);
+  await until('the metrics', () => found('ProcessesRestarted').length > 0);
   expect(found('ProcessesRestarted')).toEqual([
     {
       ...{ MetricName: 'ProcessesRestarted', Timestamp: new Date(NOW), Dimensions: [] },
@@ -88,7 +88,7 @@ test('figures of all machines are added up for each minute', async () => {
   ]);
 });
 
-test('a ring node has its own figures, and those of the region with the others', async () => {
+test('publishes Cassandra metrics per node, except lost hints, which are per region', async () => {
   const figures = { certificateDays: 59, volume: { mounted: true, usedPercent: 71 } };
   await queue.append([
     line({
@@ -97,7 +97,7 @@ test('a ring node has its own figures, and those of the region with the others',
     }),
     line({ well: true, figures: { ...figures, node: 'ring-2', volume: null } }),
   ]);
-  await until('the figures', () => found('HintsNotKept').length > 0);
+  await until('the metrics', () => found('HintsNotKept').length > 0);
   const told = ({ Dimensions, StatisticValues }: MetricDatum) => [Dimensions?.[0]?.Value, StatisticValues?.Maximum];
   expect(found('NodeWell').map(told)).toEqual([
     ['ring-1', 0],
@@ -159,7 +159,7 @@ test("a batch that CloudWatch rejects as invalid blocks neither the router's own
   expect(rejections).toBe(1);
 });
 
-test('figures of many hours are sent in parts, each of them once, also when a call between them fails', async () => {
+test('sends a backlog in batches, each data point once, even if a call fails', async () => {
   const sent = () => found('ProcessesRestarted');
   put = async (data) => {
     if (data.length > 1000) throw new Error('CloudWatch takes 1,000 data in a call');
@@ -168,12 +168,12 @@ test('figures of many hours are sent in parts, each of them once, also when a ca
   };
   const minutes = Array.from({ length: 2000 }, (_, minute) => line(RESTART, -60 * minute));
   await queue.append(minutes);
-  await until('all figures', () => sent().length >= 2000);
+  await until('all data points', () => sent().length >= 2000);
   expect(new Set(sent().map(({ Timestamp }) => Timestamp?.getTime())).size).toBe(2000);
   expect(sent()).toHaveLength(2000);
 });
 
-test('the router tells for how long lines wait, and how many lines were refused, also when a call fails', async () => {
+test('reports queue lag and rejected lines, even after a failed call', async () => {
   failures = 1;
   await queue.append([Buffer.from('abc')]);
   await until('a call', () => found('OldestWait').some(({ Value }) => Value !== 0));

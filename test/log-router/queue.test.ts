@@ -1,4 +1,4 @@
-/** The queue of a log router, on a disk of its own. */
+/** Tests the log router's disk queue. */
 
 import { rmSync } from 'node:fs';
 import { appendFile, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
@@ -34,7 +34,7 @@ async function openHere({ bytesMax = 1000 * MIB, spaceMsMax = 60_000, now = Date
 
 const frames = (...texts: string[]) => texts.map((text) => Buffer.from(text));
 
-/** Reads until nothing more comes. */
+/** Reads until the queue is drained. */
 async function readAll(reader: QueueReader) {
   const all = [];
   for (;;) {
@@ -47,7 +47,7 @@ async function readAll(reader: QueueReader) {
 const textsOf = async (reader: QueueReader) => (await readAll(reader)).map(({ text }) => text);
 const filesOfFrames = async () => (await readdir(folder)).filter((name) => name.endsWith('.frames')).sort();
 
-test('each reader gets all frames in their order, and after a restart those that it had not finished', async () => {
+test('each reader gets all frames in order, and resumes at its committed position after a restart', async () => {
   const first = await openHere({ now: () => 1_800_000_000_000 });
   const search = await first.openReader('search');
   await first.append(frames('a', '', 'c'));
@@ -62,7 +62,7 @@ test('each reader gets all frames in their order, and after a restart those that
   expect(await textsOf(await second.openReader('archive'))).toEqual(['a', '', 'c', 'd']);
 });
 
-test('what a killed process wrote by half is cut off, and new frames follow', async () => {
+test('truncates a partial record after a crash and continues appending', async () => {
   const first = await openHere();
   await first.append(frames('a', 'b'));
   await first.close();
@@ -80,7 +80,7 @@ test('what a killed process wrote by half is cut off, and new frames follow', as
   expect(await textsOf(await last.openReader('search'))).toEqual(['a', 'b', 'c']);
 });
 
-test('a frame that is larger than what is read at once arrives whole', async () => {
+test('returns a complete frame even if it exceeds the read size', async () => {
   const queue = await openHere();
   const large = Buffer.alloc(MIB, 'x');
   await queue.append([Buffer.from('a'), large, Buffer.from('b')]);
@@ -90,7 +90,7 @@ test('a frame that is larger than what is read at once arrives whole', async () 
   expect(sizes).toEqual([1, MIB, 1]);
 });
 
-test('a damaged place costs the rest of its file, and nothing in other files', async () => {
+test('a corrupt record loses only the rest of its file', async () => {
   const first = await openHere();
   await first.append(frames('a', 'damaged', 'c'));
   await first.close();
@@ -105,7 +105,7 @@ test('a damaged place costs the rest of its file, and nothing in other files', a
   expect(await textsOf(reader)).toEqual(['d']);
 });
 
-test('files go when all readers have passed them that are waited for', async () => {
+test('deletes a file once all required readers have consumed it', async () => {
   const queue = await openHere();
   const [search, archive] = [await queue.openReader('search'), await queue.openReader('archive')];
   const metrics = await queue.openReader('metrics', { isWaitedFor: false });
@@ -116,11 +116,11 @@ test('files go when all readers have passed them that are waited for', async () 
   expect(await filesOfFrames()).toHaveLength(2);
   await archive.finish(end);
   expect(await filesOfFrames()).toHaveLength(1);
-  // It was at the first frame, which is gone.
+  // The optional reader skips the deleted file.
   expect((await metrics.read(MIB))[0]?.position).toBeGreaterThan(0);
 });
 
-test('a reader that nobody waits for goes on when its next file is deleted under its hands', async () => {
+test('an optional reader continues if its next file is deleted concurrently', async () => {
   for (const text of ['a', 'b']) {
     const queue = await openHere();
     await queue.append(frames(text));
@@ -137,7 +137,7 @@ test('a reader that nobody waits for goes on when its next file is deleted under
   await reader.close();
 });
 
-test('a full queue takes nothing until there is room, and loses nothing that it took', async () => {
+test('a full queue blocks appends until space is freed, and loses nothing', async () => {
   const queue = await openHere({ bytesMax: 40 * MIB });
   const reader = await queue.openReader('search');
   for (let count = 0; count < 39; count += 1) await queue.append([Buffer.alloc(MIB, count)]);
@@ -153,7 +153,7 @@ test('a full queue takes nothing until there is room, and loses nothing that it 
   expect(await readAll(reader)).toHaveLength(1);
 });
 
-test('a small queue has room again before all of it was read', async () => {
+test('a small queue frees space before it is fully consumed', async () => {
   const queue = await openHere({ bytesMax: 16 * MIB });
   const reader = await queue.openReader('search');
   for (let count = 0; count < 15; count += 1) await queue.append([Buffer.alloc(MIB)]);
@@ -164,12 +164,12 @@ test('a small queue has room again before all of it was read', async () => {
   expect(await readAll(reader)).toHaveLength(1);
 });
 
-test('a sender is refused when a full queue gets no room', async () => {
+test('an append rejects if the queue stays full', async () => {
   const queue = await openHere({ bytesMax: 10, spaceMsMax: 10 });
-  await expect(queue.append(frames('too many bytes'))).rejects.toThrow('10 bytes of lines wait already');
+  await expect(queue.append(frames('too many bytes'))).rejects.toThrow('the queue is full: its limit is 10 bytes');
 });
 
-test('a position is written over the one before, so that no power cut leaves an empty file', async () => {
+test('a position is overwritten in place, so a power loss cannot leave an empty file', async () => {
   const path = join(folder, 'search.position');
   const position = positionFile(folder, 'search');
   await position.write(1_000_000);
@@ -179,7 +179,7 @@ test('a position is written over the one before, so that no power cut leaves an 
   expect(await position.read()).toBe(2);
 });
 
-test('after a power cut no position means two frames', async () => {
+test('positions are not reused after a power loss', async () => {
   const first = await openHere();
   await first.append(frames('a', 'lost'));
   const reader = await first.openReader('search');
@@ -193,7 +193,7 @@ test('after a power cut no position means two frames', async () => {
   expect(await readAll(await second.openReader('search'))).toMatchObject([{ position: end, text: 'b' }]);
 });
 
-test('a reader says how much waits for it, and since when', async () => {
+test('a reader reports the size and age of its backlog', async () => {
   const queue = await openHere({ now: () => 1_800_000_000_000 });
   const reader = await queue.openReader('search');
   expect(await reader.waiting()).toEqual({ bytes: 0, oldestArrivedAt: undefined });

@@ -1,4 +1,4 @@
-/** The way from the queue into a search that is busy, broken, or refuses lines. */
+/** Tests delivery from the queue to an OpenSearch that is overloaded, failing or rejecting lines. */
 
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -33,7 +33,7 @@ beforeEach(async () => {
   search = await startFakeSearch();
   queue = await openQueue({ folder, bytesMax: 1e9, now: () => NOW, log });
   reader = await queue.openReader('search');
-  // As if lines were postponed for a day.
+  // The retry queue's clock is a day ahead, to simulate a long postponement.
   later = await openQueue({ folder: join(folder, 'postponed'), bytesMax: 1e9, now: () => NOW + 86_400_000, log });
   postponed = await later.openReader('search');
   refused = createRefusedLines(folder);
@@ -74,14 +74,14 @@ const allPassed = () =>
   until('empty queues', async () => (await reader.waiting()).bytes + (await postponed.waiting()).bytes === 0);
 const idsFound = () => [...search.documents.keys()].map((key) => key.split(' ')[1]);
 
-test('a line is found in the index of its own day', async () => {
+test('indexes each line in the index for its date', async () => {
   await queue.append([line('a-1', { msg: 'listening' }), line('a-2', { time: '2026-12-21T23:59:59.999Z' })]);
   await allPassed();
   expect([...search.documents.keys()]).toEqual(['picl-idp-lines-2026.12.22 a-1', 'picl-idp-lines-2026.12.21 a-2']);
   expect(search.documents.get('picl-idp-lines-2026.12.22 a-1')).toMatchObject({ msg: 'listening', role: 'webhead' });
 });
 
-test('a line that is sent twice is there once', async () => {
+test('indexes a duplicate line only once', async () => {
   await queue.append([line('a-1'), line('a-1')]);
   await allPassed();
   await queue.append([line('a-1')]);
@@ -92,12 +92,12 @@ test('a line that is sent twice is there once', async () => {
 test.each([
   ['is down', [{ status: 503 }, { status: 503 }]],
   ['is busy', [{ status: 429 }]],
-  ['does not let us in', [{ status: 403 }]],
+  ['denies access', [{ status: 403 }]],
   ['drops the connection before it stores', [{ drops: 'before' as const }]],
   ['drops the connection after it has stored', [{ drops: 'after' as const }]],
   ['finds the request too large', [{ status: 413 }, { status: 413 }]],
   ['finds the request malformed', [{ status: 400 }]],
-])('no line is lost when the search %s', async (_, answers) => {
+])('no line is lost when OpenSearch %s', async (_, answers) => {
   search.nextAnswers.push(...answers);
   await queue.append(lines(20));
   await allPassed();
@@ -110,18 +110,18 @@ test.each([
   { status: 503, type: 'unavailable_shards_exception' },
   { status: 403, type: 'cluster_block_exception' },
   { status: 400, type: 'validation_exception' },
-])('lines that get $status, $type wait until they are taken, and others do not wait for them', async (refusal) => {
+])('retries lines that get $status $type, without blocking other lines', async (refusal) => {
   search.judge = (document) => (document.includes('"a-3"') ? refusal : undefined);
   await queue.append(lines(10));
   await until('the other lines', () => search.documents.size === 9);
-  await until('further tries', () => search.bulks.length > 2);
+  await until('retries', () => search.bulks.length > 2);
   expect(search.bulks.slice(0, 3)).toEqual([10, 1, 1]);
   search.judge = () => undefined;
   await allPassed();
   expect(search.documents.size).toBe(10);
 });
 
-test('a line that waits for long is stored as it would have been at once, also when nobody knows who sent it', async () => {
+test('a postponed line keeps its id and index, even without an envelope', async () => {
   search.judge = (document) => (document.includes('no envelope') ? { status: 403, type: 'closed' } : undefined);
   const text = Buffer.from('no envelope');
   await queue.append([line('a-1'), text]);
@@ -132,7 +132,7 @@ test('a line that waits for long is stored as it would have been at once, also w
   expect([...search.documents.keys()]).toContain(`picl-idp-lines-2026.12.22 ${id}`);
 });
 
-test('an index that is closed to writing holds up no line of another one', async () => {
+test('a write-blocked index does not block lines for other indices', async () => {
   const yesterday = { time: '2026-12-21T12:00:00.000Z' };
   search.judge = (document) =>
     document.includes(yesterday.time) ? { status: 403, type: 'cluster_block_exception' } : undefined;
@@ -148,7 +148,7 @@ test('an index that is closed to writing holds up no line of another one', async
   expect(refused.takeCount()).toBe(0);
 });
 
-test('a line that is refused for good is kept in a file and counted, and the others are found', async () => {
+test('a permanently rejected line is saved and counted, and the others are indexed', async () => {
   search.judge = (document) =>
     document.includes('"a-3"') ? { status: 400, type: 'mapper_parsing_exception' } : undefined;
   await queue.append(lines(10));
@@ -162,7 +162,7 @@ test('a line that is refused for good is kept in a file and counted, and the oth
   });
 });
 
-test('refused lines that cannot be kept hold up nothing, and the log hears of it once', async () => {
+test('a failure to save rejected lines blocks nothing and is logged once', async () => {
   const said: string[] = [];
   const loud = pino({}, { write: (text: string) => void said.push(JSON.parse(text).msg) });
   const nowhere = createRefusedLines(join(folder, 'missing'));
@@ -174,12 +174,12 @@ test('refused lines that cannot be kept hold up nothing, and the log hears of it
     await deliver([{ id, writtenAt: NOW, text: '{}', source }], new AbortController().signal);
   await client.close();
   expect(nowhere.takeCount()).toBe(3);
-  expect(said).toEqual(['the search refuses a line for good', 'refused lines cannot be kept']);
+  expect(said).toEqual(['OpenSearch permanently rejected a line', 'cannot save rejected lines']);
 });
 
 test.each([
   [
-    'makes the search fail',
+    'causes a server error',
     () => {
       search.judge = (document) => (document.includes('"a-3"') ? { status: 500, type: 'exception' } : undefined);
     },
@@ -190,11 +190,11 @@ test.each([
       search.tooLarge = '"a-3"';
     },
   ],
-])('a line that %s, while others are taken, does not hold the queue for ever', async (_, refuse) => {
+])('a line that %s is eventually rejected while other lines succeed', async (_, refuse) => {
   refuse();
   await queue.append(lines(10));
   let others = 0;
-  await until('the refused line', async () => {
+  await until('the rejected line', async () => {
     others += 1;
     await queue.append([line(`other-${others}`)]);
     return refused.takeCount() === 1;
@@ -203,7 +203,7 @@ test.each([
   expect(search.documents.size).toBe(9 + others);
 });
 
-test('later bulks are sent while the first one has no response', async () => {
+test('sends later bulk requests while the first is pending', async () => {
   await stop();
   const ending = new AbortController();
   const first = Promise.withResolvers<void>();
@@ -231,29 +231,29 @@ test('later bulks are sent while the first one has no response', async () => {
   await allPassed();
 });
 
-test('a search that refuses all requests for a while refuses no line, and is not asked about each', async () => {
+test('while OpenSearch rejects every request, no line is dropped and bisection stops early', async () => {
   search.nextAnswers.push(...Array.from({ length: 60 }, () => ({ status: 400 })));
   await queue.append(lines(200));
   await allPassed();
   expect(search.documents.size).toBe(200);
   expect(refused.takeCount()).toBe(0);
-  // As a whole in the first try, and again in another one.
+  // The full batch is sent on the first attempt and again on a retry.
   expect(search.bulks.filter((count) => count === 200).length).toBeGreaterThan(1);
 });
 
-test('lines wait until the search has the template for them', async () => {
+test('sends nothing until the index template exists', async () => {
   await stop();
   search.hasTemplate = false;
   stop = start();
   await queue.append(lines(3));
-  await until('more than one question', () => search.templateQuestions > 2);
+  await until('several template requests', () => search.templateQuestions > 2);
   expect(search.bulks).toEqual([]);
   search.hasTemplate = true;
   await allPassed();
   expect(search.documents.size).toBe(3);
 });
 
-test('lines that the search has forgotten are not put there again', async () => {
+test('skips lines older than the retention period', async () => {
   await queue.append([
     line('old', { time: '2026-12-08T11:59:59.000Z' }),
     line('kept', { time: '2026-12-08T12:00:01.000Z' }),
@@ -262,16 +262,16 @@ test('lines that the search has forgotten are not put there again', async () => 
   expect(idsFound()).toEqual(['kept']);
 });
 
-test('a machine whose clock is ahead makes no index of a day to come', async () => {
+test('a future timestamp does not create a future index', async () => {
   await queue.append([line('early', { time: '2027-01-22T11:00:00.000Z' })]);
   await allPassed();
   expect([...search.documents.keys()]).toEqual(['picl-idp-lines-2026.12.22 early']);
 });
 
-test('what had no answer when the router stopped is sent after its next start', async () => {
+test('resends undelivered lines after a restart', async () => {
   search.judge = () => ({ status: 429, type: 'rejected_execution_exception' });
   await queue.append(lines(5));
-  await until('a try', () => search.bulks.length > 0);
+  await until('an attempt', () => search.bulks.length > 0);
   await stop();
   await queue.close();
   search.judge = () => undefined;

@@ -1,4 +1,4 @@
-/** A box keeps what it prints, and `picl-idp logs` finds it. */
+/** Tests that a box saves its log output and that `picl-idp logs` finds it. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
@@ -24,24 +24,24 @@ const find = async (...options: readonly string[]) => {
 const idOf = (line: string): unknown => JSON.parse(line).id;
 
 test(
-  'a sign-up is found by its request, in the webhead, in the dbwriter and where its mail leaves',
+  "a sign-up's request id finds its webhead, dbwriter and email log lines",
   async () => {
     await createAccountsClient({ url: box.accountsUrl }).createAccount({ email: EMAIL, password: 'a password' });
     await mailsOf(box.mailUrl, EMAIL, 1);
-    await until('the line on the mail', () => box.logs().includes('"msg":"a mail left"'));
-    await until('the line of the request', () => box.logs().includes('"route":"/v1/account/create"'));
+    await until('the email log line', () => box.logs().includes('"msg":"email sent"'));
+    await until('the request log line', () => box.logs().includes('"route":"/v1/account/create"'));
     const [line = ''] = await find('--role', 'webhead', '--text', 'request', '--route', '/v1/account/create');
     expect(line).toMatch(/ webhead request .*route=\/v1\/account\/create/);
     const [, request = ''] = /requestId=(\S+)/.exec(line) ?? [];
     const lines = await find('--request', request);
     expect(lines).toContain(line);
     expect(lines.filter((one) => / dbwriter command .*command=createAccount/.test(one))).toHaveLength(1);
-    expect(lines.filter((one) => / dbwriter a mail left /.test(one))).toHaveLength(1);
+    expect(lines.filter((one) => / dbwriter email sent /.test(one))).toHaveLength(1);
   },
   START_MS_MAX,
 );
 
-test('each line has its own id, and fields that are described', async () => {
+test('every line has a unique id and only declared fields', async () => {
   const lines = (await find('--json')).map((line): object => JSON.parse(line));
   expect(new Set(lines.map((line) => 'id' in line && line.id)).size).toBe(lines.length);
   const described = { ...OWN_FIELDS, ...LINE_FIELDS };
@@ -51,7 +51,7 @@ test('each line has its own id, and fields that are described', async () => {
 });
 
 test(
-  'all that was printed is kept, to the last words of each process',
+  "all printed lines are saved, including each process's shutdown lines",
   async () => {
     await box.stop({ keepData: true });
     const printed = box

@@ -1,4 +1,4 @@
-/** `picl-idp logs` over files: what a box keeps, and the log folder of a machine. */
+/** Tests `picl-idp logs` on the log files of a box or an instance. */
 
 import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ import { until } from '../support/until.ts';
 import { COUNTS, QUESTIONS, sampleLines, wordsOf } from './sample-lines.ts';
 
 const ALL = { values: {}, levelMin: 0, since: 0 };
-/** When the process began the file. */
+/** A segment's name consists of its start time and the writer's PID. */
 const FILE = '20261222T101500123Z-4711.log';
 const OTHER_FILE = '20261222T101600000Z-4712.log';
 
@@ -22,7 +22,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-/** As processes write them, each its own file. */
+/** Writes the sample lines, one file per service. */
 function writeSample(now = Date.now()) {
   const lines = sampleLines(now);
   for (const line of lines)
@@ -39,12 +39,12 @@ describe('find', () => {
     expect(stdout.split('\n').slice(0, -1)).toEqual(finds.map((index) => JSON.stringify(lines[index])));
   });
 
-  test.each(COUNTS)('$ask: prints how many lines each value has', async ({ ask, prints }) => {
+  test.each(COUNTS)('$ask: prints the line count per value', async ({ ask, prints }) => {
     writeSample();
     expect(await find(...wordsOf(ask))).toMatchObject({ code: 0, stdout: prints });
   });
 
-  test('of counts those with most lines are printed, and a field of words has none', async () => {
+  test('--count prints the most frequent values and rejects full-text fields', async () => {
     writeSample();
     expect((await find('--count', 'role', '--max', '1', '--json')).stdout).toBe('{"role":"webhead","lines":7}\n');
     expect(await piclIdp(['logs', 'find', '--count', 'msg'])).toMatchObject({
@@ -53,25 +53,25 @@ describe('find', () => {
     });
   });
 
-  test('when nothing is found, the newest line from there tells whether any arrive', async () => {
+  test("without matches, reports the time of the source's newest line", async () => {
     writeSample(Date.parse('2026-12-22T10:15:09Z'));
     const { stderr } = await find('--role', 'dbwriter', '--errno', '999', '--since', '2026-12-22');
     expect(stderr).toBe(
-      'no such line since 2026-12-22T00:00:00.000Z; of all lines, role dbwriter, the newest is of 2026-12-22T10:15:05.000Z\n',
+      'no matching lines since 2026-12-22T00:00:00.000Z; of all lines, role dbwriter, the newest is from 2026-12-22T10:15:05.000Z\n',
     );
     expect((await find('--role', 'box', '--since', '2026-12-22')).stderr).toContain(
       'of all lines, role box, there are none',
     );
   });
 
-  test('lines of several processes are merged by time, and only the newest are printed when there are more than asked for', async () => {
+  test('merges files by time and prints only the newest --max lines', async () => {
     writeSample(Date.now());
     const { stdout, stderr } = await find('--max', '4');
     expect(stdout.match(/(?<=^\S+ \S+ )\S+/gm)).toEqual(['tokenserver', 'webhead', 'webhead', 'webhead']);
     expect(stderr).toContain('the newest 4 of 17 lines');
   });
 
-  test('a line is read at a glance: time, role, level, message, fields, and the error without its stack', async () => {
+  test('formats time, role, level, message, fields and the error without its stack', async () => {
     writeSample(Date.parse('2026-12-22T10:15:09Z'));
     const { stdout } = await find('--request', 'lost-1', '--role', 'dbwriter', '--since', '2026-12-22');
     expect(stdout).toBe(
@@ -80,7 +80,7 @@ describe('find', () => {
     );
   });
 
-  test("on a machine, a role's folder says whose lines of text are, and they have the time of the line before", async () => {
+  test("text lines take their role from the directory and inherit the previous line's time", async () => {
     mkdirSync(join(folder, 'cassandra'));
     const lines = [
       '2026-12-22T11:00:00.000Z ERROR [main] Storage.java:1 - disk full',
@@ -94,18 +94,18 @@ describe('find', () => {
     ]);
   });
 
-  test('nothing found is said, and so are a folder that is not there and a time that is none', async () => {
+  test('reports an empty result and a missing directory', async () => {
     expect(await find()).toMatchObject({
       code: 0,
       stdout: '',
-      stderr: expect.stringMatching(/^no such line since 20/),
+      stderr: expect.stringMatching(/^no matching lines since 20/),
     });
     const lost = await typed([logsCommand()], ['logs', 'find', '--data', join(folder, 'lost')]);
     expect(lost).toMatchObject({ code: 1, stderr: expect.stringContaining(`${join(folder, 'lost', 'logs')}: `) });
   });
 });
 
-test('following gives lines as they are written, also in new files, each once and only when it has ended', async () => {
+test('follow yields each complete line once, including lines in new files', async () => {
   writeFileSync(join(folder, FILE), '{"time":1766398500000,"level":30,"msg":"before"}\n{"time":1766398500001,');
   const ending = new AbortController();
   const source = await openLineFiles(folder);
@@ -124,7 +124,7 @@ test('following gives lines as they are written, also in new files, each once an
   expect(messages).toEqual(['before', 'cut', 'next \u2028 file']);
 });
 
-test('following gives last words, which have no time, also of a process that was silent for long', async () => {
+test('follow yields crash output without a timestamp from a long-idle process', async () => {
   const now = Date.now();
   const lineOf = (at: number, msg: string) =>
     `${JSON.stringify({ time: new Date(at).toISOString(), level: 30, msg })}\n`;
@@ -135,23 +135,23 @@ test('following gives last words, which have no time, also of a process that was
   const following = (async () => {
     for await (const some of source.follow({ ...ALL, since: now - 1000 }, ending.signal)) lines.push(...some);
   })();
-  // Once another file's line has come, this one was read as well.
+  // Once the other file's line arrives, the first file has been read too.
   writeFileSync(join(folder, OTHER_FILE), lineOf(now, 'other'));
   await until('the line of another process', () => lines.length === 1);
   appendFileSync(join(folder, FILE), 'FATAL ERROR: heap out of memory\n');
-  await until('the last words', () => lines.length === 2);
+  await until('the crash output', () => lines.length === 2);
   ending.abort();
   await following;
   expect(lines.map(({ members }) => members['msg'])).toEqual(['other', 'FATAL ERROR: heap out of memory']);
   expect(lines[1]?.writtenAt).toBeGreaterThanOrEqual(now);
 });
 
-describe('text from users', () => {
+describe('user-supplied text', () => {
   const time = () => new Date().toISOString();
   const reason = 'a\u009b31m\u202eb\u2066\u007f\u{e0041}é';
 
   test.each([[[]], [['--json']], [['--count', 'route']], [['--count', 'route', '--json']]])(
-    'reaches the terminal without controls with the options %j',
+    'has its control characters escaped with the options %j',
     async (options) => {
       writeFileSync(join(folder, FILE), `${JSON.stringify({ time: time(), level: 30, msg: reason, route: reason })}\n`);
       const { stdout } = await find(...options);
@@ -166,7 +166,7 @@ describe('text from users', () => {
     expect(JSON.parse((await find('--json')).stdout)).toEqual(line);
   });
 
-  test('that is deeply nested, or cannot be converted to a string, does not end the command', async () => {
+  test('does not crash the command if it is deeply nested or cannot be converted to a string', async () => {
     const odd = '{"toString":1,"valueOf":1}';
     const fields = `"msg":${odd},"role":${odd},"route":${odd},"ms":${odd},"err":{"type":${odd}}`;
     const deep = '['.repeat(20_000) + ']'.repeat(20_000);

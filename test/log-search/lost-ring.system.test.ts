@@ -1,4 +1,4 @@
-/** A sign-up fails because the ring is away: the runbook leads from the alarm to the line with the cause. */
+/** Tests that the runbook's log commands find the cause of a sign-up that fails because Cassandra is down. */
 
 import { mkdirSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -22,7 +22,7 @@ beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
   await prepareWithoutRing(folder);
   logs = join(folder, 'logs');
-  // As systemd makes them.
+  // On an instance, systemd creates these directories.
   for (const role of ['dbwriter', 'webhead']) mkdirSync(join(logs, role), { recursive: true });
   const { dbwriter: port } = await findPorts({ dbwriter: 0 });
   const url = `http://127.0.0.1:${port}`;
@@ -41,7 +41,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-test('from the alarm "Webheads answer with errors" to the ring nodes that do not answer', async () => {
+test('the runbook entry for webhead errors leads to the unreachable Cassandra nodes', async () => {
   const accounts = await services[1]?.url;
   const answer = await fetch(`${accounts}/v1/account/create`, {
     method: 'POST',
@@ -50,12 +50,12 @@ test('from the alarm "Webheads answer with errors" to the ring nodes that do not
   });
   expect({ status: answer.status, body: await answer.json() }).toMatchObject({ status: 503, body: { errno: 201 } });
 
-  const [answers = '', request = '', causes = ''] = commandsIn(article('Webheads answer with errors'));
+  const [answers = '', request = '', causes = ''] = commandsIn(article('Webhead 5xx rate is high'));
   const ask = async (command: string, replacements = {}) =>
     (await typed([logsCommand()], askingFiles(command, logs, replacements))).stdout;
   const failed = await ask(answers);
   expect(failed).toContain('route=/v1/account/create');
   const [, ID = ''] = /requestId=(\S+)/.exec(failed) ?? [];
   expect(await ask(request, { ID })).toContain('/v1/account/create');
-  expect(await ask(causes)).toMatch(/no ring node of us-east-1 answers: 127\.0\.39\.1 down/);
+  expect(await ask(causes)).toMatch(/no Cassandra node responds in us-east-1: 127\.0\.39\.1 down/);
 });

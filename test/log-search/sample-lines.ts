@@ -1,4 +1,7 @@
-/** Lines of a sign-up that failed since the ring was away, among others, and questions that find them: in files and in a search alike. */
+/**
+ * Sample log lines and queries, shared by the file and OpenSearch tests. They include a sign-up that failed because
+ * Cassandra was down.
+ */
 
 const TIME = 'time';
 
@@ -57,13 +60,13 @@ const LINES: readonly SampleLine[] = [
     ms: 40,
     msg: 'request',
   },
-  { service: 'keysigner', level: 50, err: { type: 'Error', message: 'KMS refuses' }, msg: 'a signature failed' },
+  { service: 'keysigner', level: 50, err: { type: 'Error', message: 'KMS refuses' }, msg: 'signing failed' },
   {
     service: 'tokenserver',
     level: 50,
     queueUrl: 'https://sqs.example.org/events',
     err: { type: 'Error', message: 'no majority' },
-    msg: 'a queue cannot be read, or a message of it not be handled',
+    msg: 'failed to receive or handle a queue message',
   },
   {
     service: 'tokenserver',
@@ -73,13 +76,20 @@ const LINES: readonly SampleLine[] = [
     err: REFUSED,
     msg: 'answered that a part of the service is unavailable',
   },
-  { service: 'dbwriter', level: 30, bounce: 'permanent', outcome: 'recorded', uid: 'ada', msg: 'a mail came back' },
+  {
+    service: 'dbwriter',
+    level: 30,
+    bounce: 'permanent',
+    outcome: 'recorded',
+    uid: 'ada',
+    msg: 'email bounce or complaint received',
+  },
   {
     service: 'webhead',
     level: 50,
     route: '/v1/recovery_email/status',
     err: { type: 'TypeError', message: 'no such member' },
-    msg: 'a request failed by an unknown error',
+    msg: 'a request failed with an unexpected error',
   },
   { service: 'ring-node', level: 40, unwell: ['disk'], msg: 'the ring node is not well' },
   {
@@ -87,7 +97,7 @@ const LINES: readonly SampleLine[] = [
     level: 50,
     queueUrl: 'https://sqs.example.org/bounces',
     err: { type: 'AccessDenied', message: 'not allowed' },
-    msg: 'a queue cannot be read, or a message of it not be handled',
+    msg: 'failed to receive or handle a queue message',
   },
   { service: 'tokenserver', level: 30, figures: { 'token.no_capacity': 2 }, msg: 'figures' },
   { service: 'webhead', level: 30, figures: { 'GET /v1/account/keys.p99': 1200 }, msg: 'figures' },
@@ -95,7 +105,7 @@ const LINES: readonly SampleLine[] = [
   { service: 'webhead', level: 30, route: '/v1/oauth/token', statusCode: 200, ms: 9, msg: 'request' },
 ];
 
-/** The lines, a second between each and the next, the last one at `now`. */
+/** Returns the sample lines one second apart, ending at `now`. */
 export function sampleLines(now: number): readonly SampleLine[] {
   return LINES.map((line, index) => ({
     [TIME]: new Date(now - (LINES.length - 1 - index) * 1000).toISOString(),
@@ -107,7 +117,7 @@ export function sampleLines(now: number): readonly SampleLine[] {
   }));
 }
 
-/** Options of `logs find`, and the places of the lines that it must print. */
+/** `logs find` options, and the indexes of the lines that they must match. */
 export const QUESTIONS: readonly { readonly ask: string; readonly finds: readonly number[] }[] = [
   { ask: '--role webhead --errno 201', finds: [4, 5] },
   { ask: '--request lost-1', finds: [3, 4, 5] },
@@ -124,14 +134,14 @@ export const QUESTIONS: readonly { readonly ask: string; readonly finds: readonl
   { ask: '--region us-west-2', finds: [] },
 ];
 
-/** Options of `logs find` that count, and what is printed. */
+/** `logs find --count` options and their expected output. */
 export const COUNTS: readonly { readonly ask: string; readonly prints: string }[] = [
   { ask: '--level warn --count role', prints: '2 dbwriter\n2 tokenserver\n2 webhead\n1 keysigner\n1 ring-node\n' },
   { ask: '--level warn --count errno', prints: '1 201\n' },
   { ask: '--request lost-1 --count err.cause', prints: '1 Error\n1 NoHostAvailableError\n' },
 ];
 
-/** As a shell cuts them. */
+/** Splits a command into words, honoring double quotes. */
 export function wordsOf(command: string): readonly string[] {
   return [...command.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, plain = '']) => quoted ?? plain);
 }

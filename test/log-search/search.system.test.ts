@@ -1,4 +1,4 @@
-/** Log lines in the real search: what a router sends there, `picl-idp logs` and the runbook's saved searches find. */
+/** Tests `picl-idp logs` and the runbook's saved searches against a real OpenSearch. */
 
 import '../fixtures/mock-regions.ts';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -12,7 +12,7 @@ import { OPENSEARCH_START_MS_MAX, useOpenSearch } from '../support/opensearch.ts
 import { until } from '../support/until.ts';
 import { COUNTS, QUESTIONS, sampleLines, wordsOf } from './sample-lines.ts';
 
-/** Other files of the run have lines there, too. */
+/** A unique instance id, because other test files share the server. */
 const MACHINE = `i-${process.pid}-${Date.now()}`;
 const NOW = Date.now();
 const VALUES = {
@@ -38,7 +38,7 @@ const logs = (...parameters: readonly string[]) =>
   typed([logsOfEnvironmentsCommand()], ['logs', ...parameters, '--url', url]);
 const findMine = (...options: readonly string[]) => logs('find', '--machine', MACHINE, '--json', ...options);
 
-/** Sends a line as a router does that got it from an agent. @returns the status that the search gives it */
+/** Indexes a line as a router would. @returns the bulk item statuses */
 async function send(line: { readonly [field: string]: unknown }, machine = MACHINE): Promise<readonly number[]> {
   const envelope = {
     machine,
@@ -66,20 +66,20 @@ const ask = async (path: string, body?: object) => {
 };
 const refresh = () => ask('/_refresh');
 
-test('the search is made ready once, and a second time nothing is left to do', async () => {
+test('logs init creates the template and is idempotent', async () => {
   expect(await logs('init', 'prod')).toMatchObject({ code: 0, stdout: expect.stringMatching(/^fields of lines: /m) });
-  expect((await logs('init', 'prod')).stdout).toContain('fields of lines: already so');
+  expect((await logs('init', 'prod')).stdout).toContain('fields of lines: up to date');
   expect(await client.hasTemplate()).toBe(true);
 });
 
-describe('lines of a sign-up that failed', () => {
+describe('the logs of a failed sign-up', () => {
   const lines = sampleLines(NOW);
   beforeAll(async () => {
     for (const line of lines) expect(await send(line)).toEqual([201]);
     await refresh();
   });
 
-  test.each(QUESTIONS)('$ask: finds what it finds in files', async ({ ask: question, finds }) => {
+  test.each(QUESTIONS)('$ask: matches the same lines as in files', async ({ ask: question, finds }) => {
     const { stdout } = await findMine(...wordsOf(question));
     const found = stdout
       .split('\n')
@@ -88,38 +88,35 @@ describe('lines of a sign-up that failed', () => {
     expect(found).toEqual(finds.map((index) => lines[index]?.['id']));
   });
 
-  test.each(COUNTS)('$ask: counts as in files', async ({ ask: question, prints }) => {
+  test.each(COUNTS)('$ask: gives the same counts as in files', async ({ ask: question, prints }) => {
     const { stdout } = await logs('find', '--machine', MACHINE, ...wordsOf(question));
     expect(stdout).toBe(prints);
   });
 
-  test('when nothing is found, the newest line from there is told, however old', async () => {
+  test("without matches, reports the source's newest line regardless of its age", async () => {
     const { stderr } = await findMine('--errno', '999', '--since', '1s');
-    expect(stderr).toContain(`the newest is of ${lines.at(-1)?.['time']}`);
+    expect(stderr).toContain(`the newest is from ${lines.at(-1)?.['time']}`);
   });
 
-  test('a line that is sent twice is there once', async () => {
+  test('a duplicate line is indexed only once', async () => {
     expect(await send(lines[0] ?? {})).toEqual([409]);
     await refresh();
     expect((await findMine('--request', 'before-1')).stdout).toMatch(/^[^\n]*"before-1"[^\n]*\n$/);
   });
 
-  test.each(VIEWS)(
-    '$article: its saved search finds lines, and counts them by $countBy',
-    async ({ query, countBy }) => {
-      const own = { term: { machine: MACHINE } };
-      const counts = countBy.map((field) => [field, { terms: { field, missing: field === 'errno' ? 0 : undefined } }]);
-      const { hits, aggregations } = await ask('/picl-idp-lines/_search', {
-        query: { bool: { filter: [own, { query_string: { query } }] } },
-        aggs: Object.fromEntries(counts),
-      });
-      expect(hits.total.value).toBeGreaterThan(0);
-      expect(Object.keys(aggregations).sort()).toEqual([...countBy].sort());
-    },
-  );
+  test.each(VIEWS)('the saved search $id finds lines and counts them by $countBy', async ({ query, countBy }) => {
+    const own = { term: { machine: MACHINE } };
+    const counts = countBy.map((field) => [field, { terms: { field, missing: field === 'errno' ? 0 : undefined } }]);
+    const { hits, aggregations } = await ask('/picl-idp-lines/_search', {
+      query: { bool: { filter: [own, { query_string: { query } }] } },
+      aggs: Object.fromEntries(counts),
+    });
+    expect(hits.total.value).toBeGreaterThan(0);
+    expect(Object.keys(aggregations).sort()).toEqual([...countBy].sort());
+  });
 });
 
-test('an operator asks the search itself, and deletes a day', async () => {
+test('logs search can list, query and delete an index', async () => {
   const day = 'picl-idp-lines-2020.02.02';
   const old = Date.parse('2020-02-02T12:00:00Z');
   expect(await store(`${MACHINE}-old`, { time: new Date(old).toISOString() }, old)).toEqual([201]);
@@ -130,11 +127,11 @@ test('an operator asks the search itself, and deletes a day', async () => {
   expect((await logs('search', 'prod', 'DELETE', day)).stdout).toBe('{\n  "acknowledged": true\n}\n');
   expect(await logs('search', 'prod', 'DELETE', day)).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining(`answered DELETE /${day} with 404`),
+    stderr: expect.stringContaining(`responded to DELETE /${day} with 404`),
   });
 });
 
-describe('every field of the log', () => {
+describe('every log field', () => {
   const fields = Object.entries({ ...LINE_FIELDS, ...AGENT_FIELDS, ...OWN_FIELDS }).filter(
     ([name]) => !['id', 'time', 'machine'].includes(name),
   );
@@ -148,7 +145,7 @@ describe('every field of the log', () => {
     return { ...line, err };
   };
 
-  test('is found by its value', async () => {
+  test('is searchable by value', async () => {
     const machine = `${MACHINE}-fields`;
     const line = lineWith((type) => VALUES[type], machine);
     expect(await store(machine, { ...line, machine })).toEqual([201]);
@@ -163,18 +160,18 @@ describe('every field of the log', () => {
     expect(lost).toEqual([]);
   });
 
-  test('never refuses a line for a value of another type, or for its length; and an unknown field does neither', async () => {
+  test('tolerates wrong types and overlong values, and unknown fields are accepted', async () => {
     const line = lineWith(
       (type) => (type === 'keyword' || type === 'text' ? 'x'.repeat(40_000) : 'no such value'),
       'odd',
     );
-    // Fields that are objects must be some: the log's types see to it.
+    // Skip the object field: it must hold an object, which the logger's types guarantee.
     const odd = Object.fromEntries(Object.entries(line).filter(([name]) => name !== 'figures'));
     expect(await store(`${MACHINE}-odd`, { ...odd, unheardOf: { of: [1, 'two'] } })).toEqual([201]);
   });
 });
 
-test('following prints lines as they arrive, once, until Ctrl-C', async () => {
+test('logs tail prints each new line once, until Ctrl-C', async () => {
   const machine = `${MACHINE}-tail`;
   const printed: string[] = [];
   const { log } = console;

@@ -1,4 +1,4 @@
-/** Each command of the pages that looks for lines finds some, where there are lines of what it is about. */
+/** Tests that every documented log search command matches at least one sample line. */
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,12 +14,12 @@ const commands = PAGES.flatMap((page) =>
   commandsIn(readFileSync(`docs/${page}`, 'utf8')).map((command) => ({ page, command })),
 );
 
-/** What machines log only while something is wrong with them, or with the way of their lines. */
+/** Lines that are logged only when an instance or the log pipeline has a problem. */
 const RARE_LINES = [
   { service: 'ring-node', level: 30, figures: { hintsNotKept: { '10.20.40.21': 5 } }, msg: 'figures' },
-  { service: 'ring-node', level: 40, msg: 'a scheduled repair left something out: the next one tries again' },
-  { service: 'webhead', level: 40, process: 'worker', exitCode: 1, msg: 'a process ended and is started again' },
-  { service: 'keysigner', level: 50, lostLines: 12, msg: 'lines of the log could not be written' },
+  { service: 'ring-node', level: 40, msg: 'scheduled repair was incomplete: the next round retries' },
+  { service: 'webhead', level: 40, process: 'worker', exitCode: 1, msg: 'a process ended and will be restarted' },
+  { service: 'keysigner', level: 50, lostLines: 12, msg: 'log lines were dropped because they could not be written' },
 ];
 
 let folder: string;
@@ -32,10 +32,10 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('the runbook looks for lines where it says so', () => expect(commands.length).toBeGreaterThan(15));
+test("the runbook's log commands are extracted", () => expect(commands.length).toBeGreaterThan(15));
 
 test.each(commands)('$page: $command', async ({ command }) => {
-  // The same options, without waiting for more.
+  // Run `tail` as `find`, which takes the same options and exits.
   const found = await typed([logsCommand()], askingFiles(command, folder, { tail: 'find', ID: 'lost-1', UID: 'ada' }));
   expect(found).toMatchObject({ code: 0, stdout: expect.stringMatching(/\w/) });
 });

@@ -1,6 +1,6 @@
 /**
- * `picl-idp logs` on an environment, against moto: the way through a log router, signed requests, and what only AWS has. In place of the
- * Session Manager plugin, whose sessions need AWS, a program forwards the port.
+ * Tests `picl-idp logs` on an environment against moto: the SSM tunnel, request signing and AWS-only APIs. A local port
+ * forwarder replaces the Session Manager plugin.
  */
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -72,17 +72,17 @@ const logs = (...parameters: readonly string[]) =>
   });
 
 test(
-  'without a log router there is no way, and that is said',
+  'fails with a clear error if no log router is running',
   async () =>
     expect(await logs('find', 'prod')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining(`no log router of prod runs in ${REGION}`),
+      stderr: expect.stringContaining(`no log router of prod is running in ${REGION}`),
     }),
   MS_MAX,
 );
 
 test(
-  'lines are found through a session on a log router, which ends with the command',
+  'logs find tunnels through a log router and closes the session afterwards',
   async () => {
     machine = await startRouter();
     expect(await logs('find', 'prod', '--errno', '201', '--since', '2026-12-22')).toEqual({
@@ -111,11 +111,11 @@ test(
 );
 
 test(
-  'the search is made ready, the fields last; a second time nothing is left to do; and a policy that differs is brought to days that are there',
+  'logs init writes the template last, is idempotent, and applies a changed policy to existing indices',
   async () => {
     const before = domain.asked.length;
     expect((await logs('init', 'prod')).stdout).toBe(
-      'lines are kept for 14 days: made\nsearches and dashboard: made\nfields of lines: made\n',
+      'lines are kept for 14 days: created\nsearches and dashboard: created\nfields of lines: created\n',
     );
     const written = domain.asked.slice(before).filter(({ method }) => method !== 'GET');
     expect(written.map(({ method, path }) => `${method} ${path}`)).toEqual([
@@ -125,7 +125,7 @@ test(
       'PUT /_index_template/picl-idp-lines',
       'PUT /picl-idp-lines/_mapping',
     ]);
-    // Dashboards refuses requests without it.
+    // Dashboards rejects requests without this header.
     expect(written.find(({ path }) => path.startsWith('/_dashboards'))?.headers['osd-xsrf']).toBe('true');
     expect((await logs('init', 'prod', '--json')).stdout).toBe(
       `${JSON.stringify({ environment: 'prod', 'lines are kept for 14 days': 'already', 'searches and dashboard': 'already', 'fields of lines': 'already' })}\n`,
@@ -140,7 +140,7 @@ test(
 );
 
 test(
-  'any request can be sent there, and the answer is printed',
+  'logs search sends a raw request and prints the response',
   async () => {
     domain.stored.set('/_cat/indices', { 'picl-idp-lines-2026.12.22': 'green' });
     expect(await logs('search', 'prod', 'GET', '_cat/indices?s=store.size:desc')).toEqual({
@@ -153,7 +153,7 @@ test(
   MS_MAX,
 );
 
-test("each request is signed with the operator's credentials, for the domain's own name", () => {
+test("every request is signed with the operator's credentials for the domain's host name", () => {
   for (const { headers } of domain.asked) {
     expect(headers['host']).toBe(HOST);
     expect(headers['authorization']).toMatch(

@@ -1,4 +1,7 @@
-/** What the search gets before lines arrive. Parts that only AWS has are held to schemas written from OpenSearch's documentation and sources. */
+/**
+ * Tests the definitions that `logs init` writes. AWS-only features are checked against schemas derived from
+ * OpenSearch's documentation and sources.
+ */
 
 import '../fixtures/mock-regions.ts';
 import { readFileSync } from 'node:fs';
@@ -14,12 +17,12 @@ import { typed } from './support/picl-idp.ts';
 
 const FIELDS = Object.keys({ ...LINE_FIELDS, ...AGENT_FIELDS, ...OWN_FIELDS });
 
-test('with more than one search machine each line has a copy', () => {
+test('indices have one replica if the domain has several nodes', () => {
   const copies = (machines: number) => linesTemplate({ machines }).template.settings.index.number_of_replicas;
   expect([1, 2, 3].map(copies)).toEqual([0, 1, 1]);
 });
 
-test('an error is stored as an object of its fields', () =>
+test('the err field is mapped as an object', () =>
   expect(linesTemplate({ machines: 1 }).template.mappings.properties['err']).toEqual({
     dynamic: false,
     properties: {
@@ -31,16 +34,16 @@ test('an error is stored as an object of its fields', () =>
     },
   }));
 
-test('an environment of one machine has no search, and its lines are found by a command on the machine', async () => {
+test('for a single-instance environment, prints the command to run on the instance', async () => {
   const { code, stderr } = await typed([logsOfEnvironmentsCommand()], ['logs', 'find', 'dev']);
   expect(code).toBe(1);
   const [, program = ''] = / (\/opt\S+) logs find --files \/var\/log\/picl-idp$/m.exec(stderr) ?? [];
-  // Where units find the programs of a release.
+  // The path must match the release directory in the systemd units.
   const unit = readFileSync('app/units/picl-idp-box.service', 'utf8');
   expect(unit).toContain(program.replace(/[\w-]+\.js$/, 'box.js'));
 });
 
-/** Model-written from the pages on policies and on the ISM API of OpenSearch's documentation, for what we use of them. */
+/** The subset of ISM policies that we use, model-written from OpenSearch's documentation. */
 const policySchema = z.strictObject({
   description: z.string(),
   default_state: z.string(),
@@ -59,7 +62,7 @@ const policySchema = z.strictObject({
   ism_template: z.array(z.strictObject({ index_patterns: z.array(z.string()), priority: z.int().nonnegative() })),
 });
 
-test('a day is deleted when its last line is as old as lines are kept, and each state is there that another leads to', () => {
+test('an index is deleted when its last line exceeds retention, and every referenced state exists', () => {
   const policy = policySchema.parse(retentionPolicy({ daysKept: 14 }));
   expect(policy.states[0]?.transitions).toEqual([{ state_name: 'deleted', conditions: { min_index_age: '15d' } }]);
   const named = [
@@ -69,7 +72,7 @@ test('a day is deleted when its last line is as old as lines are kept, and each 
   expect(named.filter((name) => !policy.states.some((state) => state.name === name))).toEqual([]);
 });
 
-/** Model-written from the mappings of these types in the sources of OpenSearch Dashboards: it refuses attributes that they lack. */
+/** Model-written from the saved object mappings in OpenSearch Dashboards, which rejects unknown attributes. */
 const searchSource = z.strictObject({ searchSourceJSON: z.string() });
 const described = { title: z.string(), description: z.string(), version: z.int(), kibanaSavedObjectMeta: searchSource };
 const attributesSchemas = {
@@ -88,25 +91,25 @@ const attributesSchemas = {
   }),
 };
 
-describe('what Dashboards gets', () => {
+describe('saved objects', () => {
   const objects = savedObjects();
 
-  test.each(objects)('$type $id has the attributes of its type, and refers to what stands before it', (object) => {
+  test.each(objects)('$type $id has valid attributes and references only earlier objects', (object) => {
     expect(attributesSchemas[object.type].safeParse(object.attributes).error).toBeUndefined();
     const before = objects.slice(0, objects.indexOf(object));
     const lost = object.references.filter(({ type, id }) => !before.some((one) => one.type === type && one.id === id));
     expect(lost).toEqual([]);
-    // What its JSON names must be among its references.
+    // Every reference name in the embedded JSON must be declared in `references`.
     const names = [...JSON.stringify(object.attributes).matchAll(/(?:indexRefName|panelRefName)\\+":\\+"([\w.]+)/g)];
     expect(names.map(([, name]) => name).sort()).toEqual(object.references.map(({ name }) => name).sort());
   });
 
-  test('each search is named for an article of the runbook', () => {
+  test('each saved search is named after a runbook entry', () => {
     const headings = [...readFileSync('docs/runbook.md', 'utf8').matchAll(/^## (.+)$/gm)].map(([, heading]) => heading);
     expect(VIEWS.filter(({ article }) => !headings.includes(article))).toEqual([]);
   });
 
-  test('each field of a search is one of the log', () => {
+  test('saved searches use only declared log fields', () => {
     const named = VIEWS.flatMap(({ query, columns, countBy }) => [
       ...[...query.matchAll(/([\w.]+):/g)].map(([, field = '']) => field).filter((field) => field !== '_exists_'),
       ...[...query.matchAll(/_exists_:([\w.]+)/g)].map(([, field = '']) => field),

@@ -6,9 +6,9 @@ import { getOrAdd } from '../../app/loadtest/recorder.ts';
 import type { InjectedFault } from './faults.ts';
 import type { LoadTestResult, Percentiles, StepSummary, Timeline } from './result.ts';
 
-/** Lateness only adds to latency, so a little cannot cause a pass. Beyond this, the schedule was not the one that was asked for. */
+/** Lateness only adds to latency, so a little cannot cause a pass. Beyond this limit, the step is invalid. */
 const LATENESS_P99_MS_MAX = 50;
-/** Requests that were due this long before a fault may still meet it. */
+/** Requests that were due this long before a fault may still be affected by it. */
 const BEFORE_FAULT_SECONDS = 2;
 const RECOVERY_SECONDS = 60;
 const ERRORS_MAX = 100;
@@ -32,7 +32,7 @@ export interface Totals {
 export interface Period {
   readonly name: string;
   readonly step: Step;
-  /** No fault is in place, or was shortly before. */
+  /** True if no fault is active or has recently ended. */
   readonly isFaultFree: boolean;
   readonly slices: readonly number[];
   readonly invalidReason: string | null;

@@ -11,7 +11,7 @@ interface ProfileStep {
   readonly name: string;
   readonly kind: Step['kind'];
   readonly minutes: number;
-  /** Of the level's rates. @default 1 */
+  /** The fraction of the level's rates. @default 1 */
   readonly share?: number;
   /** @default sustained */
   readonly level?: Level;
@@ -54,9 +54,9 @@ const RATE_MAX = 100_000;
 export interface Load {
   readonly profile: ProfileName;
   readonly scale: number;
-  /** Stretches or shortens all steps alike. @default - the profile's own duration */
+  /** The total duration. All steps scale proportionally. @default - the profile's own duration */
   readonly seconds?: number | undefined;
-  /** In place of the traffic model's sustained rates. */
+  /** Overrides the traffic model's sustained rates. */
   readonly mix?: Rates | undefined;
 }
 

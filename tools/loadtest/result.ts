@@ -29,7 +29,7 @@ export interface RequestSummary {
   readonly failed: number;
   /** Any other unexpected response. */
   readonly wrong: number;
-  /** Of successful requests; null when there was none. */
+  /** Latency of successful requests, or null if there were none. */
   readonly latency: Percentiles | null;
 }
 
@@ -37,7 +37,7 @@ export interface StepSummary {
   readonly name: string;
   readonly startsAt: number;
   readonly seconds: number;
-  /** Set when the generator was the limit. */
+  /** Set when the generator was the bottleneck. */
   readonly invalidReason: string | null;
   readonly requests: readonly RequestSummary[];
 }
@@ -56,7 +56,7 @@ export interface Timeline {
   readonly requests: readonly {
     readonly name: string;
     readonly perSecond: Series;
-    /** Failed and wrong. */
+    /** Counts both failed requests and wrong responses. */
     readonly errorsPerSecond: Series;
     readonly p50: Series;
     readonly p95: Series;
@@ -93,7 +93,7 @@ export interface LoadTestResult {
   readonly startedAt: string;
   readonly commit: string | null;
   readonly seededAccounts: number;
-  /** Empty when the target does not tell. */
+  /** Empty if the target does not report it. */
   readonly instances: readonly { readonly role: string; readonly type: string; readonly count: number }[];
   readonly generators: readonly {
     readonly name: string;

@@ -18,7 +18,7 @@ import { lagByDirection } from './verdict/load.ts';
 
 /** Scenarios a second that keep a generator process below half of a core. */
 const RATE_PER_PROCESS = 600;
-/** Enough that no account meets its own rate limits. */
+/** Enough that no account reaches its rate limits. */
 const ACCOUNTS_MIN = 1000;
 const SMOKE_SCALE_MAX = 0.05;
 
@@ -32,7 +32,7 @@ type Schedule = ReturnType<typeof planSteps> & { readonly seconds: number; reado
 
 export async function runLoadTest(target: Target, options: RunOptions, context: RunContext): Promise<LoadTestResult> {
   const { profile, mix, faults } = options;
-  // The rates in a mix file are meant as they are.
+  // Rates from a mix file are not scaled by default.
   const largest = profile === 'smoke' && target.topology !== undefined ? SMOKE_SCALE_MAX : 1;
   const scale = options.scale ?? (mix === undefined ? Math.min(largest, await target.defaultScale()) : 1);
   const { steps, sliceSeconds } = planSteps({ ...options, scale });
@@ -105,7 +105,7 @@ async function applyLoad(open: OpenTarget, schedule: Schedule, context: RunConte
   const lag: LagSample[] = [];
   const sent = { requests: 0, errors: 0 };
 
-  /** A fault may take an instance that measures. The other results still count. */
+  /** A fault may take down a measuring instance. The other results still count. */
   const warnAndReturn =
     <Fallback>(what: string, fallback: Fallback) =>
     (error: unknown) => {

@@ -1,4 +1,4 @@
-/** What a run says about production: the instances that the full criteria need, and its price at their traffic. */
+/** Extrapolates prod's required instance counts from a run, and estimates its cost at the criteria's traffic. */
 
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -19,7 +19,7 @@ import type { Evidence } from './verdict/evidence.ts';
 
 /** The target of the clusters' scaling policies. */
 const UTILIZATION = 0.5;
-/** Below it, health checks and cold code take more CPU time than the load does. */
+/** Below this scale, health checks and cold code take more CPU time than the load does. */
 const SCALE_MIN = 0.02;
 const [COST] = criteriaOf('cost');
 

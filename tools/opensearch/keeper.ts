@@ -1,6 +1,6 @@
 /**
- * Keeps one OpenSearch for all test files of a run: `keeper.ts FOLDER PROCESS`. It writes the server's address into the folder, and ends with the
- * process, or when it is told to; then the folder goes.
+ * Runs one OpenSearch server for a whole test run: `keeper.ts FOLDER PID`. It writes the server's URL into the folder.
+ * When process PID exits, or on a signal, it stops the server and deletes the folder.
  */
 
 import { rmSync } from 'node:fs';
@@ -17,7 +17,7 @@ process.on('SIGTERM', () => ending.abort()).on('SIGINT', () => ending.abort());
 await writeFile(join(folder, 'supervisor.pid'), String(process.pid));
 
 const server = await startOpenSearch(join(folder, 'data')).catch(async (error: unknown) => {
-  // Whoever waits can read why.
+  // Pass the error to the waiting tests.
   await tell(`${error}`);
 });
 if (server !== undefined) await tell(server.url);

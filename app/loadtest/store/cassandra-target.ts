@@ -48,7 +48,7 @@ export function createCassandraTarget(client: RingClient): SeedTarget {
   };
   return {
     batchMax: 256,
-    // The count is a row of picl.newest_tokens under a key that is no uid.
+    // The count is a row of picl.newest_tokens under a key that cannot be a uid.
     readCount: async (uid) =>
       columns.numberOf(await readRow(client, STATEMENTS.readNewest, { uid, kind: 'count' }), 'created_at'),
     insert: async (batch, { key, count }) => {

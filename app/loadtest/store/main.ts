@@ -1,4 +1,4 @@
-/** The load test's commands that run beside the store. They print one JSON object per line. */
+/** The load test commands that access the store directly. They print one JSON object per line. */
 
 import { parseArgs } from 'node:util';
 import { readDbwriterConfig } from '../../dbwriter/config.ts';

@@ -76,7 +76,7 @@ export function createLagReader({ client, region, now, onSample }: ProbeDeps, fr
       await readAfter(newest);
       const [gap] = missing;
       if (gap === undefined) return;
-      // Gaps take turns, so that a row that never arrives does not hide later ones.
+      // Poll gaps round-robin, so that a row that never arrives does not hide later ones.
       for (let second = gap; second < gap + PAGE_ROWS; second += 1) if (missing.delete(second)) missing.add(second);
       await readAfter(gap - 1);
     },

@@ -1,4 +1,4 @@
-/** Builds an object of the archive on disk: lines, compressed as they come. */
+/** Streams log lines into a local gzip file for upload to the S3 archive. */
 
 import { createHash } from 'node:crypto';
 import { createWriteStream } from 'node:fs';
@@ -8,15 +8,15 @@ import { createGzip } from 'node:zlib';
 import type { ObjectFile } from './store-object.ts';
 
 export interface GrowingObject {
-  /** Resolves when there is room for more. @throws what the file system says */
+  /** Appends lines, with backpressure. @throws file system errors */
   add(lines: string): Promise<void>;
-  /** No more lines come. */
+  /** Finishes the file and returns its size and hash. */
   complete(): Promise<ObjectFile>;
-  /** Gives it up. */
+  /** Abandons the file. */
   discard(): void;
 }
 
-/** Begins an object in a file, whose old content goes. */
+/** Starts a new archive object, overwriting the file at `path`. */
 export function beginObject(path: string): GrowingObject {
   const hash = createHash('sha256');
   let bytes = 0;
@@ -29,14 +29,14 @@ export function beginObject(path: string): GrowingObject {
   });
   const gzip = createGzip();
   const written = pipeline(gzip, measure, createWriteStream(path, { mode: 0o640 }));
-  // Whoever adds or completes hears of it.
+  // The error is reported by add() or complete().
   written.catch(() => undefined);
   return {
     add: (lines) => {
       const added = new Promise<void>((resolve, reject) => {
         gzip.write(lines, (error) => (error ? reject(error) : resolve()));
       });
-      // That promise alone might never settle when the file fails while there is no room.
+      // `added` may never settle if the file write fails under backpressure.
       return Promise.race([added, written]);
     },
     complete: async () => {

@@ -1,4 +1,4 @@
-/** The reader of the queue that writes the archive: objects of lines, each of one hour. */
+/** The queue consumer that archives logs in S3. Each object holds lines that arrived in the same hour. */
 
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -10,21 +10,21 @@ import type { Bucket } from './store-object.ts';
 
 const HOUR_MS = 3_600_000;
 const READ_BYTES = 2 ** 20;
-/** Of frames: those that are not stored yet stay in the queue. */
+/** Maximum uncompressed size of an object. Its frames stay in the queue until it is uploaded. */
 export const OBJECT_BYTES_MAX = 64_000_000;
-/** After the end of an hour, frames that arrived in it may still be on their way into the queue. */
+/** Grace period after each hour for frames that have arrived but are not yet in the queue. */
 const LATE_MS = 60_000;
 const RETRY_MS = 10_000;
 const LOG_EVERY_MS = 60_000;
-/** Keys sort by position. */
+/** Positions are zero-padded so that keys sort in queue order. */
 const DIGITS = 16;
 
 interface ArchiveSenderOptions {
   readonly reader: QueueReader;
   readonly bucket: Bucket;
-  /** The router's name, and the folder that it may write into. */
+  /** The router's name, which is also the S3 prefix that it may write to. */
   readonly name: string;
-  /** Where the next object is made. */
+  /** Local directory in which the next object is built. */
   readonly folder: string;
   /** @default 64 MB of frames */
   readonly objectBytesMax?: number;
@@ -36,14 +36,16 @@ interface ArchiveSenderOptions {
 }
 
 interface OpenObject {
-  /** The first frame's position and hour make the key: an object that is made again after a kill replaces itself. */
+  /**
+   * The key is derived from the first frame's position and hour, so repeating an upload after a crash is idempotent.
+   */
   readonly position: number;
   readonly hour: number;
   readonly content: GrowingObject;
   end: number;
 }
 
-/** Sends until `signal` ends it. The object that is not stored by then is made again after the next start. */
+/** Archives lines until `signal` aborts. An unfinished object is rebuilt after the next start. */
 export async function sendToArchive(options: ArchiveSenderOptions): Promise<void> {
   const { reader, retryMs = RETRY_MS, signal, log } = options;
   const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
@@ -52,7 +54,7 @@ export async function sendToArchive(options: ArchiveSenderOptions): Promise<void
       await writeObjects(options);
     } catch (error) {
       if (signal.aborted) return;
-      if (mayLog()) log.warn({ err: error }, 'the archive cannot be made: its lines wait');
+      if (mayLog()) log.warn({ err: error }, 'cannot build the archive object: lines stay queued');
       reader.rewind();
       await wait(retryMs, undefined, { signal }).catch(() => undefined);
     }
@@ -100,7 +102,10 @@ async function writeObjects(options: ArchiveSenderOptions): Promise<void> {
   }
 }
 
-/** How many frames belong to the open object: those of its hour, up to its size. It depends on the frames alone, not on how they were read. */
+/**
+ * Counts the frames that fit the open object's hour and size limit. The result is independent of how reads were
+ * batched.
+ */
 function countFitting(frames: readonly QueuedFrame[], open: OpenObject | undefined, bytesMax: number): number {
   const [first] = frames;
   if (first === undefined) return 0;
@@ -114,7 +119,7 @@ function hourOf(time: number): number {
   return Math.floor(time / HOUR_MS);
 }
 
-/** Tries until it is stored. */
+/** Uploads the object, retrying until it succeeds. */
 async function storeObject(object: OpenObject, options: ArchiveSenderOptions): Promise<void> {
   const { bucket, name, retryMs = RETRY_MS, signal, log } = options;
   const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
@@ -126,7 +131,7 @@ async function storeObject(object: OpenObject, options: ArchiveSenderOptions): P
       return await bucket.put(key, file);
     } catch (error) {
       signal.throwIfAborted();
-      if (mayLog()) log.warn({ err: error }, 'the bucket of the archive takes nothing: its lines wait');
+      if (mayLog()) log.warn({ err: error }, 'cannot upload to the archive bucket: lines stay queued');
       await wait(retryMs, undefined, { signal });
     }
   }

@@ -1,4 +1,4 @@
-/** Puts files into a bucket of S3. */
+/** Uploads files to an S3 bucket. */
 
 import { createReadStream } from 'node:fs';
 import { Pool } from 'undici';
@@ -9,14 +9,14 @@ const CALL_MS_MAX = 120_000;
 export interface ObjectFile {
   readonly path: string;
   readonly bytes: number;
-  /** SHA-256 in hex: S3 refuses other bytes. */
+  /** SHA-256 in hex. S3 rejects a body that does not match. */
   readonly hash: string;
 }
 
 export interface Bucket {
-  /** Stores a file under a key, instead of what is there. @throws when it may not be stored */
+  /** Uploads a file, replacing any object with that key. @throws unless S3 confirms the upload */
   put(key: string, file: ObjectFile): Promise<void>;
-  /** Cuts off a call in flight. */
+  /** Aborts any request in flight. */
   close(): Promise<void>;
 }
 
@@ -30,7 +30,7 @@ export function openBucket({ url, sign }: { readonly url: string; readonly sign:
       const body = createReadStream(path);
       const answer = await pool.request({ method: 'PUT', path: target.pathname, headers: signed, body });
       await answer.body.dump();
-      if (answer.statusCode !== 200) throw new Error(`S3 answered with status ${answer.statusCode}`);
+      if (answer.statusCode !== 200) throw new Error(`S3 responded with status ${answer.statusCode}`);
     },
     close: () => pool.destroy(),
   };

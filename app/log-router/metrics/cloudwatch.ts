@@ -1,4 +1,4 @@
-/** CloudWatch, as far as routers use it. */
+/** A minimal CloudWatch client for PutMetricData. */
 
 import type { PutMetrics } from './send-metrics.ts';
 

@@ -1,25 +1,27 @@
-/** What alarms need of the figures in log lines, as metrics of CloudWatch. */
+/** Extracts the metrics that alarms use from log lines, and aggregates them for CloudWatch. */
 
 import type { MetricDatum } from '@aws-sdk/client-cloudwatch';
 import type { LineDocument } from '../documents.ts';
 
 const MINUTE_MS = 60_000;
-/** CloudWatch takes no older ones. */
+/** CloudWatch rejects data points that are about two weeks old. */
 const AGE_MS_MAX = 13 * 86_400_000;
-/** A line from further ahead comes from a wrong clock. CloudWatch rejects a whole call for a timestamp two hours ahead. */
+/**
+ * A timestamp further in the future indicates clock skew. CloudWatch rejects a whole call if one is two hours ahead.
+ */
 const AHEAD_MS_MAX = 5 * MINUTE_MS;
 /** CloudWatch rejects a whole call for one value or dimension that is out of its range. These bounds are much narrower. */
 const MAGNITUDE_MIN = 1e-15;
 const MAGNITUDE_MAX = 1e15;
 const NODE_NAME = /^[!-~]{1,255}$/;
-/** Each number below a name repeats that name, so a long one would take quadratic time and memory. */
+/** Every nested value repeats its parent's path, so long paths would take quadratic time and memory. */
 const NAME_CHARACTERS_MAX = 128;
 
 interface FigureMetric {
   readonly metric: string;
-  /** Of a line's fields, with dots between the names of members. Figures of one line that match are added up. */
+  /** Matches dotted field paths in a log line. All matching values in one line are summed. */
   readonly figure: RegExp;
-  /** Whether each ring node has a metric of its own. @default false: the region has one */
+  /** Adds a `Node` dimension for each Cassandra node. @default false: one metric per region */
   readonly byNode?: boolean;
   /**
    * Sent without a timestamp, so that CloudWatch dates it on arrival. An alarm only evaluates recent periods, and lines that report a loss can be hours late.
@@ -28,7 +30,7 @@ interface FigureMetric {
   readonly isUndated?: boolean;
 }
 
-/** Each that is sent all month costs 0.30 $, so that there is none that no alarm looks at. */
+/** The published metrics. Each costs $0.30 a month, so list only those that an alarm uses. */
 const FIGURE_METRICS: readonly FigureMetric[] = [
   { metric: 'ProcessesRestarted', figure: /^figures\.restarts\./ },
   { metric: 'LinesLost', figure: /^lostLines$/, isUndated: true },
@@ -38,18 +40,18 @@ const FIGURE_METRICS: readonly FigureMetric[] = [
   { metric: 'RepairDays', figure: /^figures\.repairs\.days$/, byNode: true },
   { metric: 'NodeWell', figure: /^well$/, byNode: true },
 ];
-/** Most lines have none: they are not parsed. */
+/** Lines that contain none of these field names are skipped without parsing. */
 const NAMES = ['figures', 'lostLines'];
 
 export interface LineFigures {
   add(document: LineDocument): void;
-  /** How many data there are by now. */
+  /** The number of buffered data points. */
   size(): number;
   /** One datum for each metric, node and minute. */
   data(): readonly MetricDatum[];
-  /** Forgets the first ones. */
+  /** Removes the first `count` data points. */
   drop(count: number): void;
-  /** Forgets those that have become too old for CloudWatch while they waited. */
+  /** Removes data points that have become too old for CloudWatch. */
   dropExpired(): void;
 }
 
@@ -126,13 +128,13 @@ interface Statistics {
   readonly Maximum: number;
 }
 
-/** The ring node whose figures they are. */
+/** Returns the name of the Cassandra node that reported the metrics. */
 function nodeOf(figures: unknown): string | undefined {
   if (typeof figures !== 'object' || figures === null || !('node' in figures)) return undefined;
   return typeof figures.node === 'string' && NODE_NAME.test(figures.node) ? figures.node : undefined;
 }
 
-/** Every number in an object, by the names that lead to it; what is true or false counts as 1 or 0. */
+/** Flattens an object into [dotted path, number] pairs. Booleans become 1 or 0. */
 function numbersIn(value: object, path = ''): readonly (readonly [string, number])[] {
   return Object.entries(value).flatMap(([name, member]: [string, unknown]) => {
     if (path.length + name.length > NAME_CHARACTERS_MAX) return [];

@@ -1,4 +1,4 @@
-/** The reader of the queue that gives CloudWatch the figures for alarms, once a minute. */
+/** The queue consumer that publishes alarm metrics to CloudWatch once a minute. */
 
 import type { MetricDatum } from '@aws-sdk/client-cloudwatch';
 import { createLogPace, type Log } from '../../platform/log.ts';
@@ -9,9 +9,9 @@ import { createLineFigures, mayHaveFigures } from './line-figures.ts';
 const READ_BYTES = 2 ** 20;
 const SEND_EVERY_MS = 60_000;
 const LOG_EVERY_MS = 600_000;
-/** Of one call: CloudWatch takes 1,000, and the router has some of its own. */
+/** CloudWatch accepts 1,000 data points per call. The remainder is reserved for the router's own metrics. */
 const DATA_MAX = 900;
-/** Some ten are added for each minute of lines: days of them. */
+/** Holds several days of data at about ten data points a minute. */
 const FIGURES_MAX = 50_000;
 /** Errors of PutMetricData that a retry with the same data would get again. */
 const INVALID_DATA = /^(InvalidParameter|MissingRequiredParameter|MissingParameter)/;
@@ -20,9 +20,9 @@ export type PutMetrics = (data: readonly MetricDatum[]) => Promise<void>;
 
 interface MetricsSenderOptions {
   readonly reader: QueueReader;
-  /** Readers whose delay is told, by their names. */
+  /** The queue readers whose lag is reported, by name. */
   readonly others: Readonly<Record<string, QueueReader>>;
-  /** How many lines the search has refused since this was last asked. */
+  /** Returns the number of lines that OpenSearch has rejected since the last call. */
   readonly takeRefusedCount: () => number;
   /** The router's name. */
   readonly name: string;
@@ -34,7 +34,7 @@ interface MetricsSenderOptions {
   readonly log: Log;
 }
 
-/** Sends until `signal` ends it. Figures of the last minute are counted again after the next start. */
+/** Publishes metrics until `signal` aborts. The last minute's lines are processed again after the next start. */
 export async function sendMetrics(options: MetricsSenderOptions): Promise<void> {
   const { reader, name, takeRefusedCount, put, sendEveryMs = SEND_EVERY_MS, now, signal, log } = options;
   const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
@@ -53,7 +53,7 @@ export async function sendMetrics(options: MetricsSenderOptions): Promise<void> 
         const batch = figures.data().slice(0, DATA_MAX);
         await put([...own, ...batch]).catch(async (error: unknown) => {
           if (batch.length === 0 || !(error instanceof Error && INVALID_DATA.test(error.name))) throw error;
-          // Kept, the batch would block all later metrics.
+          // Drop the batch, or it would block all later metrics.
           if (mayLog()) log.error({ err: error }, 'CloudWatch rejected a batch of metrics as invalid: it is dropped');
           if (own.length > 0) await put(own);
         });
@@ -63,7 +63,8 @@ export async function sendMetrics(options: MetricsSenderOptions): Promise<void> 
       } while (figures.size() > 0);
       if (end !== undefined) await reader.finish(end);
     } catch (error) {
-      if (!signal.aborted && mayLog()) log.error({ err: error }, 'CloudWatch takes no figures: alarms do not see them');
+      if (!signal.aborted && mayLog())
+        log.error({ err: error }, 'cannot publish metrics to CloudWatch: alarms are missing data');
     }
   };
 
@@ -72,12 +73,12 @@ export async function sendMetrics(options: MetricsSenderOptions): Promise<void> 
     for (const frame of frames) if (mayHaveFigures(frame.frame)) figures.add(documentOf(frame));
     end = frames.at(-1)?.end ?? end;
     if (performance.now() - sentAt >= sendEveryMs) await send();
-    // Figures that cannot be sent would grow without end: the oldest are missed.
+    // Bound memory during an outage by dropping the oldest data points.
     if (figures.size() > FIGURES_MAX) figures.drop(figures.size() - FIGURES_MAX);
   }
 }
 
-/** For how long lines have waited for each reader. */
+/** Returns the age of each reader's oldest unprocessed line. */
 async function delays({ others, name, now }: MetricsSenderOptions): Promise<readonly MetricDatum[]> {
   return Promise.all(
     Object.entries(others).map(async ([reader, { waiting }]) => {

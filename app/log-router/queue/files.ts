@@ -1,21 +1,21 @@
-/** The files of the queue. Each holds whole records, and its name says at which position of the queue it begins. */
+/** The disk queue's data files. Each holds complete records and is named for the queue position of its first byte. */
 
 import { type FileHandle, open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeFrame, HEADER_BYTES, recordBytes, type StoredFrame } from './record.ts';
 
 const ENDING = '.frames';
-/** Names sort by position. */
+/** Positions are zero-padded so that names sort in queue order. */
 const DIGITS = 16;
-/** Far above what a frame may have: a longer record is a damaged length. */
+/** Far above the maximum frame size. A larger length field indicates corruption. */
 const RECORD_BYTES_MAX = 2 ** 24;
 const READ_BYTES = 2 ** 20;
 
 export interface QueueFile {
   readonly path: string;
-  /** Position of its first byte. */
+  /** Queue position of the file's first byte. */
   readonly start: number;
-  /** How far it is written. */
+  /** Bytes written so far. */
   bytes: number;
 }
 
@@ -23,7 +23,7 @@ export function fileAt(folder: string, start: number): QueueFile {
   return { path: join(folder, String(start).padStart(DIGITS, '0') + ENDING), start, bytes: 0 };
 }
 
-/** Finds the files of a folder, the oldest first. What a process that was killed wrote by half is cut off the last one. */
+/** Lists the queue files, oldest first. Truncates any partial record that a crash left in the last file. */
 export async function findFiles(folder: string): Promise<QueueFile[]> {
   const names = (await readdir(folder)).filter((name) => name.endsWith(ENDING)).sort();
   const files: QueueFile[] = [];
@@ -37,7 +37,7 @@ export async function findFiles(folder: string): Promise<QueueFile[]> {
   return files;
 }
 
-/** @returns how many bytes are left */
+/** @returns the file size after truncation */
 async function cutToWholeRecords(path: string): Promise<number> {
   const file = await open(path, 'r+');
   try {
@@ -58,9 +58,9 @@ async function cutToWholeRecords(path: string): Promise<number> {
 }
 
 /**
- * Reads whole records, at least one.
- * @param place from where and up to where, and how many bytes at most, if the first record is no longer.
- * @returns the records, and how many bytes they take: 0 when the first one is damaged.
+ * Reads complete records.
+ * @param place the byte range and a size limit. The first record is read even if it exceeds the limit.
+ * @returns the records and their total length, which is 0 if the first record is corrupt.
  */
 export async function readRecords(
   file: FileHandle,

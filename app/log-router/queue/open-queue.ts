@@ -1,6 +1,6 @@
 /**
- * The queue of a log router: frames in files on its volume, and readers that come along at their own speed. A file is deleted when all
- * readers have passed it.
+ * A log router's disk queue, with one writer and independent readers. A file is deleted once all readers have processed
+ * it.
  */
 
 import { mkdir, rm } from 'node:fs/promises';
@@ -13,9 +13,9 @@ import { createWriter, type QueueWriter } from './writer.ts';
 
 interface QueueOptions {
   readonly folder: string;
-  /** Beyond it new frames wait for room. */
+  /** Maximum queue size. Appends wait while the queue is full. */
   readonly bytesMax: number;
-  /** How long frames wait for room before they are refused. @default 10 s */
+  /** How long an append waits for space before it rejects. @default 10 s */
   readonly spaceMsMax?: number;
   /** ms since the epoch */
   readonly now: () => number;
@@ -24,32 +24,33 @@ interface QueueOptions {
 
 export interface Queue extends Pick<QueueWriter, 'append' | 'appendAgain'> {
   /**
-   * Opens the reader of this name, where it was. All are to be opened before one of them is done with anything.
-   * @param options.isWaitedFor false: files are deleted without it, and it goes on after them. @default true
+   * Opens a named reader at its saved position. Open all readers before any of them calls `finish`.
+   * @param options.isWaitedFor if false, files can be deleted before this reader has read them, and it skips them.
+   * Defaults to true.
    */
   openReader(name: string, options?: { readonly isWaitedFor: boolean }): Promise<QueueReader>;
   /** Wakes readers that wait for frames. */
   wake(): void;
-  /** To be called when nobody reads or appends any more. */
+  /** Call only after all reads and appends have ended. */
   close(): Promise<void>;
 }
 
-/** Opens the queue of a folder, which one process alone may use. */
+/** Opens the queue in a directory. Only one process may use the directory at a time. */
 export async function openQueue({ folder, bytesMax, spaceMsMax, now, log }: QueueOptions): Promise<Queue> {
   await mkdir(folder, { recursive: true, mode: 0o750 });
   const files = await findFiles(folder);
   const last = files.at(-1);
   const bell = createBell();
-  // After a power cut readers may be further than what is left. A position must never mean two frames.
+  // After a power loss, a reader's position may be past the surviving data. Positions must never be reused.
   const position = Math.max(last === undefined ? 0 : last.start + last.bytes, await furthestPosition(folder));
   const writer = createWriter({ folder, files, position, bytesMax, spaceMsMax, bell, now, log });
   const readers: QueueReader[] = [];
-  /** How far each reader is that is waited for. */
+  /** The committed positions of the readers that hold back file deletion. */
   const finished: (() => number)[] = [];
 
   const deletePassed = async () => {
     const passed = Math.min(...finished.map((position) => position()));
-    // The last one is still written to.
+    // Keep the last file, which is still being written.
     while (files.length > 1 && files[0] !== undefined && files[0].start + files[0].bytes <= passed) {
       const [file] = files.splice(0, 1);
       if (file !== undefined) await rm(file.path, { force: true });

@@ -1,20 +1,20 @@
-/** The file that says how far a reader of the queue has come. */
+/** Persists a queue reader's position in a checkpoint file. */
 
 import { constants, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 const ENDING = '.position';
-/** Each position replaces all of the one before. */
+/** Fixed width, so that each write fully overwrites the previous position. */
 const DIGITS = 16;
-/** Without emptying the file. */
+/** Overwrites without truncating. */
 const WRITE_OVER = constants.O_WRONLY | constants.O_CREAT;
 
 export interface PositionFile {
-  /** Undefined when there is none that can be read: the reader begins anew. */
+  /** Returns undefined if the file is missing or invalid. The reader then starts from the beginning. */
   read(): Promise<number | undefined>;
   /**
-   * Replaces it as one step, also for a power cut, since its few bytes are never in two sectors. A new file would have to be synced each time,
-   * or could be found empty. Of positions that come meanwhile only the last is written.
+   * Overwrites the position in place. This is atomic even on power loss, because it fits in one sector; replacing the
+   * file would need an fsync each time. Concurrent calls are coalesced, and the latest position wins.
    */
   write(position: number): Promise<void>;
 }
@@ -42,7 +42,7 @@ export function positionFile(folder: string, reader: string): PositionFile {
   };
 }
 
-/** The furthest that any reader has come, also one that is no longer used. */
+/** Returns the highest saved position of any reader, including readers that are no longer used. */
 export async function furthestPosition(folder: string): Promise<number> {
   const names = (await readdir(folder)).filter((name) => name.endsWith(ENDING));
   const positions = await Promise.all(names.map((name) => readPosition(join(folder, name))));

@@ -1,4 +1,4 @@
-/** A reader of the queue with a position of its own. */
+/** Reads the disk queue from a saved position, independently of other readers. */
 
 import { type FileHandle, open } from 'node:fs/promises';
 import { createLogPace, type Log } from '../../platform/log.ts';
@@ -11,20 +11,20 @@ const WAIT_MS_MAX = 1000;
 const LOG_EVERY_MS = 60_000;
 
 export interface QueuedFrame extends ArrivedFrame {
-  /** Of the whole queue, and the same for ever. */
+  /** The frame's permanent byte position in the queue. */
   readonly position: number;
-  /** Position after it. */
+  /** The position of the next frame. */
   readonly end: number;
 }
 
 export interface QueueReader {
-  /** The frames after those that it returned before, about as many bytes as asked for; none when nothing has come for a second. */
+  /** Returns the next frames, up to about `bytesMax`. Returns an empty list if none arrives within a second. */
   read(bytesMax: number): Promise<readonly QueuedFrame[]>;
-  /** Frames before the position are done with: they are not read again after a restart, and their files may go. */
+  /** Commits a position. Earlier frames are not reread after a restart, and their files may be deleted. */
   finish(position: number): Promise<void>;
-  /** Goes back to the first frame that it is not done with. */
+  /** Returns to the last committed position. */
   rewind(): void;
-  /** What it is not done with. */
+  /** Returns the size and oldest arrival time of the uncommitted backlog. */
   waiting(): Promise<{ readonly bytes: number; readonly oldestArrivedAt: number | undefined }>;
   close(): Promise<void>;
 }
@@ -43,7 +43,7 @@ export async function createReader({ files, bell, onFinished, log, ...options }:
   const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   let opened: { readonly file: QueueFile; readonly handle: FileHandle } | undefined;
 
-  /** @returns undefined when all readers that are waited for have passed the file meanwhile, and it is deleted */
+  /** @returns undefined if the file was deleted because all required readers have consumed it */
   const openFile = async (file: QueueFile): Promise<FileHandle | undefined> => {
     try {
       return await open(file.path, 'r');
@@ -69,7 +69,7 @@ export async function createReader({ files, bell, onFinished, log, ...options }:
     if (handle === undefined) return [];
     const { records } = await readRecords(handle, { from: position - file.start, end, bytesMax });
     if (records.length === 0) {
-      log.error(`a file of the queue is damaged, and its rest lost: ${file.path} from byte ${position - file.start}`);
+      log.error(`a queue file is corrupt, skipping the rest of it: ${file.path} from byte ${position - file.start}`);
       next = file.start + end;
       return [];
     }
@@ -96,8 +96,8 @@ export async function createReader({ files, bell, onFinished, log, ...options }:
         await options.position.write(position);
         await onFinished();
       } catch (error) {
-        // The next position is as good. After a restart until then, frames are read again.
-        if (mayLog()) log.error({ err: error }, 'the position of a reader of the queue cannot be written');
+        // Not fatal: the next commit supersedes this one, and a restart before then only rereads frames.
+        if (mayLog()) log.error({ err: error }, "cannot save a queue reader's position");
       }
     },
     rewind: () => {
@@ -118,7 +118,7 @@ export async function createReader({ files, bell, onFinished, log, ...options }:
   return { reader, finishedAt: () => finished };
 }
 
-/** The oldest file with anything from this position on. */
+/** Returns the oldest file that has data at or after the position. */
 function fileWith(files: readonly QueueFile[], position: number): QueueFile | undefined {
   return files.find(({ start, bytes }) => start + bytes > position);
 }

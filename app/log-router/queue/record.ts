@@ -1,4 +1,4 @@
-/** A frame as it stands in a file of the queue: its length, its checksum, when it arrived, and its bytes. */
+/** The disk queue's record format: length, CRC-32, arrival time and frame bytes. */
 
 import { crc32 } from 'node:zlib';
 
@@ -7,7 +7,7 @@ const CHECKSUM_BYTES = 4;
 /** ms since the epoch */
 const TIME_BYTES = 6;
 export const HEADER_BYTES = LENGTH_BYTES + CHECKSUM_BYTES + TIME_BYTES;
-/** The checksum is over all that follows it. */
+/** The checksum covers everything after it. */
 const CHECKED_FROM = LENGTH_BYTES + CHECKSUM_BYTES;
 
 export interface ArrivedFrame {
@@ -21,11 +21,11 @@ export interface NewFrame extends Partial<ArrivedFrame> {
 }
 
 export interface StoredFrame extends ArrivedFrame {
-  /** Of the whole record. */
+  /** Size of the record, including its header. */
   readonly bytes: number;
 }
 
-/** Writes frames one after the other. Those without a time arrive now. */
+/** Encodes frames as consecutive records. The arrival time defaults to `now`. */
 export function encodeFrames(frames: readonly NewFrame[], now: number): Buffer {
   const records = Buffer.allocUnsafe(frames.reduce((bytes, { frame }) => bytes + HEADER_BYTES + frame.length, 0));
   let start = 0;
@@ -40,12 +40,15 @@ export function encodeFrames(frames: readonly NewFrame[], now: number): Buffer {
   return records;
 }
 
-/** How many bytes the record takes that begins here. Undefined when even its length is not all there. */
+/** Returns the size of the record at `start`, or undefined if its length field is incomplete. */
 export function recordBytes(bytes: Buffer, start: number): number | undefined {
   return bytes.length - start < LENGTH_BYTES ? undefined : HEADER_BYTES + bytes.readUInt32LE(start);
 }
 
-/** Reads the record that begins here and is all there. @returns undefined when it is damaged, as zeros are that a power cut leaves */
+/**
+ * Decodes the complete record at `start`.
+ * @returns undefined if it is corrupt, for example zero-filled after a power loss
+ */
 export function decodeFrame(bytes: Buffer, start: number): StoredFrame | undefined {
   const end = start + (recordBytes(bytes, start) ?? 0);
   const checked = bytes.subarray(start + CHECKED_FROM, end);

@@ -1,4 +1,4 @@
-/** Appends frames to the queue: all that wait are written at once. */
+/** Appends frames to the disk queue, batching concurrent appends into one write. */
 
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Log } from '../../platform/log.ts';
@@ -6,37 +6,40 @@ import type { Bell } from '../bell.ts';
 import { fileAt, type QueueFile } from './files.ts';
 import { type ArrivedFrame, encodeFrames, type NewFrame } from './record.ts';
 
-/** Files are deleted as a whole: in a small queue they are small, too, so that there is room again before all is read. */
+/** Space is freed one file at a time, so a small queue uses smaller files. */
 const FILE_BYTES_MAX = 2 ** 25;
 const FILES_MIN = 8;
 const WRITE_BYTES_MAX = 2 ** 22;
-/** What a kill leaves is in the system's memory, and not lost. A power cut may cost this long. */
+/** The fsync interval, and so the most that a power loss can lose. The page cache survives a process crash. */
 const SYNC_EVERY_MS = 1000;
 const SPACE_MS_MAX = 10_000;
 
-/** There is no room for more frames. Nothing of what was to be appended is stored. */
+/** The queue is full. None of the appended frames was stored. */
 class QueueFull extends Error {
   override readonly name = 'QueueFull';
 }
 
 export interface QueueWriter {
-  /** Resolves when the frames are in a file of the system. @throws QueueFull, or what the file system says; then their sender repeats them. */
+  /**
+   * Resolves once the frames are written, before fsync.
+   * @throws QueueFull or a file system error. The sender then resends the frames.
+   */
   append(frames: readonly Buffer[]): Promise<void>;
-  /** The same with frames of another queue, which keep the time of their first arrival. */
+  /** Appends frames from another queue, preserving their original arrival times. */
   appendAgain(frames: readonly ArrivedFrame[]): Promise<void>;
   close(): Promise<void>;
 }
 
 interface QueueWriterOptions {
   readonly folder: string;
-  /** Oldest first. New files are added. */
+  /** Sorted oldest first. The writer appends new files to this array. */
   readonly files: QueueFile[];
-  /** Where the next file begins. */
+  /** Queue position at which the next file starts. */
   readonly position: number;
   readonly bytesMax: number;
-  /** How long frames wait for room before they are refused. @default 10 s */
+  /** How long an append waits for space before it rejects. @default 10 s */
   readonly spaceMsMax?: number | undefined;
-  /** Rings when there is something to read, and when files were deleted. */
+  /** Notified when frames are written or files are deleted. */
   readonly bell: Bell;
   readonly now: () => number;
   readonly log: Log;
@@ -77,7 +80,7 @@ export function createWriter({ folder, files, bytesMax, bell, now, log, ...optio
     const endsAt = performance.now() + spaceMsMax;
     while (files.reduce((sum, file) => sum + file.bytes, bytes) > bytesMax) {
       const msLeft = endsAt - performance.now();
-      if (msLeft <= 0) throw new QueueFull(`${bytesMax} bytes of lines wait already`);
+      if (msLeft <= 0) throw new QueueFull(`the queue is full: its limit is ${bytesMax} bytes`);
       await bell.wait(msLeft);
     }
   };
@@ -88,7 +91,7 @@ export function createWriter({ folder, files, bytesMax, bell, now, log, ...optio
     try {
       await writeAll(handle, records, file.bytes);
     } catch (error) {
-      // A later start would take its rest for records.
+      // Remove the partial write, or the next start would read it as records.
       await handle.truncate(file.bytes).catch(() => undefined);
       throw error;
     }
@@ -113,9 +116,7 @@ export function createWriter({ folder, files, bytesMax, bell, now, log, ...optio
   const timer = setInterval(() => {
     if (isSynced || current === undefined) return;
     isSynced = true;
-    current.handle
-      .datasync()
-      .catch((error: unknown) => log.error({ err: error }, 'the queue cannot be written to its disk'));
+    current.handle.datasync().catch((error: unknown) => log.error({ err: error }, 'cannot sync the queue to disk'));
   }, SYNC_EVERY_MS);
 
   const add = (frames: readonly NewFrame[]) => {

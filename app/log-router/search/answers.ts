@@ -1,23 +1,23 @@
-/** What the search's answers about single lines mean. */
+/** Classifies the per-item results of an OpenSearch bulk request. */
 
 import type { StoredOrNot } from './client.ts';
 
-/** It is there now, or was before. */
+/** The document was created, or already existed. */
 const DONE = [201, 409];
-/** The search is busy, closed to writing, or not set up: no line is to blame. */
+/** OpenSearch is overloaded, write-blocked or not set up. The line itself is not the cause. */
 const NOT_NOW = [401, 403, 404, 429, 502, 503, 504];
-/** How the search says, with status 400, that it may make no more indices. */
+/** The error type, with status 400, when OpenSearch cannot create more indices. */
 const NO_ROOM_FOR_INDEX = 'validation_exception';
-/** Of a line about which there was no answer. */
+/** The result for a line that got no response. */
 export const NO_ANSWER: StoredOrNot = { status: 0 };
 
 export type Verdict =
   | 'stored'
-  /** However often it is tried. */
+  /** Permanently rejected: a retry cannot succeed. */
   | 'refused'
-  /** The search takes it some time. */
+  /** A temporary failure: retry later. */
   | 'later'
-  /** Not known: the line itself may make the search fail. */
+  /** Unknown cause: the line itself may be triggering the failure. */
   | 'suspect';
 
 export function verdictOn({ status, error, isOfRequest = false }: StoredOrNot): Verdict {

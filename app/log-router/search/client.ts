@@ -1,4 +1,4 @@
-/** Calls of the search domain: adding lines, and asking whether it knows how to store them. */
+/** A minimal OpenSearch client for bulk indexing and for checking the index template. */
 
 import { createHash } from 'node:crypto';
 import { Pool } from 'undici';
@@ -7,7 +7,7 @@ import { LINES_INDEX } from '../../platform/log-fields.ts';
 import type { SignRequest } from '../aws-requests.ts';
 import type { ArrivedFrame } from '../queue/record.ts';
 
-/** Of an answer, what is looked at: it names each line of the request. */
+/** The response has an item per line, so `filter_path` limits it to the fields in use. */
 const BULK_PATH = '/_bulk?filter_path=items.*.status,items.*.error.type,items.*.error.reason';
 const ANSWER_BYTES_MAX = 2 ** 25;
 const CALL_MS_MAX = 60_000;
@@ -28,35 +28,35 @@ export interface LineToStore {
   readonly writtenAt: number;
   /** The document as JSON. */
   readonly text: string;
-  /** What the document was made of. */
+  /** The frame that the document was built from. */
   readonly source: ArrivedFrame;
 }
 
 export interface StoredOrNot {
   readonly status: number;
   readonly error?: { readonly type: string; readonly reason?: string | undefined } | undefined;
-  /** The status is that of the whole request, and may have nothing to do with the line. */
+  /** True if the status applies to the whole request, and so may be unrelated to this line. */
   readonly isOfRequest?: boolean;
 }
 
 type BulkOutcome =
-  /** One result a line, in their order. */
+  /** One result per line, in request order. */
   | { readonly outcome: 'answered'; readonly items: readonly StoredOrNot[] }
-  /** The request as a whole is too large, or malformed: one of its lines is to blame, or the search itself. */
+  /** The whole request was rejected as too large or malformed. The cause is one of its lines, or OpenSearch itself. */
   | { readonly outcome: 'refused'; readonly statusCode: number }
-  /** It may or may not have stored the lines. */
+  /** The lines may or may not have been stored. */
   | { readonly outcome: 'unavailable'; readonly cause: unknown };
 
 export interface SearchClient {
-  /** Adds lines that are not there yet, each to the index of its day. */
+  /** Indexes each line in its daily index, unless its id already exists. */
   add(lines: readonly LineToStore[]): Promise<BulkOutcome>;
-  /** Whether the template for new indices is there. @throws when the search does not say */
+  /** Checks whether the index template exists. @throws unless OpenSearch responds with 200 or 404 */
   hasTemplate(): Promise<boolean>;
-  /** Cuts off calls in flight. */
+  /** Aborts requests in flight. */
   close(): Promise<void>;
 }
 
-/** @param options.sign undefined: requests are not signed */
+/** @param options.sign if undefined, requests are sent unsigned */
 export function createSearchClient(options: {
   readonly url: string;
   readonly sign: SignRequest | undefined;
@@ -88,11 +88,11 @@ export function createSearchClient(options: {
         if (statusCode === 200) {
           const { items } = bulkAnswer.parse(await answer.body.json());
           if (items.length === lines.length) return { outcome: 'answered', items: items.map(({ create }) => create) };
-          throw new Error(`the search answered for ${items.length} of ${lines.length} lines`);
+          throw new Error(`OpenSearch returned results for ${items.length} of ${lines.length} lines`);
         }
         await answer.body.dump();
         if (statusCode === 400 || statusCode === 413) return { outcome: 'refused', statusCode };
-        throw new Error(`the search answered with status ${statusCode}`);
+        throw new Error(`OpenSearch responded with status ${statusCode}`);
       } catch (cause) {
         return { outcome: 'unavailable', cause };
       }
@@ -100,7 +100,7 @@ export function createSearchClient(options: {
     hasTemplate: async () => {
       const { statusCode, body } = await send('GET', `/_index_template/${LINES_INDEX}`, '');
       await body.dump();
-      if (statusCode !== 200 && statusCode !== 404) throw new Error(`the search answered with status ${statusCode}`);
+      if (statusCode !== 200 && statusCode !== 404) throw new Error(`OpenSearch responded with status ${statusCode}`);
       return statusCode === 200;
     },
     close: () => pool.destroy(),

@@ -1,4 +1,4 @@
-/** Gets lines into the search, however long it takes. No line holds up others that the search would take. */
+/** Delivers lines to OpenSearch with unlimited retries, without letting a failing line block the others. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { createLogPace, type Log } from '../../platform/log.ts';
@@ -7,27 +7,30 @@ import { NO_ANSWER, type Verdict, verdictOn } from './answers.ts';
 import type { LineToStore, SearchClient } from './client.ts';
 import type { JudgedLine, RefusedLines } from './refused-lines.ts';
 
-/** About three seconds. Lines that the search does not take by then, while it takes others, step aside, */
+/** About three seconds. Lines that still fail while others succeed are moved to the postponed queue. */
 const TRIES_MAX = 5;
-/** and for so long after that, at once: else an index that is closed to writing would slow down every bulk. */
+/**
+ * For this long after a postponement, failing lines are postponed at once. Otherwise a write-blocked index would slow
+ * every bulk request.
+ */
 const POSTPONING_MS = 60_000;
-/** When so many lines are refused one by one and none is taken, the search is to blame, and the others are not asked about. */
+/** If this many lines are rejected individually and none is stored, OpenSearch is the cause and bisection stops. */
 const REFUSED_ALONE_MAX = 8;
 const LOG_EVERY_MS = 60_000;
 
-/** Returns when each line is in the search, postponed, or among the refused ones. @throws when `signal` ends it before */
+/** Resolves once every line is indexed, postponed or permanently rejected. @throws if `signal` aborts first */
 export type Deliver = (lines: readonly LineToStore[], signal: AbortSignal) => Promise<void>;
 
 interface DeliveryOptions {
   readonly client: SearchClient;
   readonly refused: RefusedLines;
-  /** Keeps lines for later. When it fails, they go on waiting here. */
+  /** Queues lines for a later retry. If it fails, the current delivery keeps retrying them. */
   readonly postpone: (lines: readonly LineToStore[]) => Promise<void>;
   readonly log: Log;
 }
 
 interface Try {
-  /** When it began. */
+  /** Start time of the attempt. */
   readonly at: number;
   readonly signal: AbortSignal;
 }
@@ -36,21 +39,21 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
   const mayLogWaiting = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   const mayLogRefused = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   const mayLogNotKept = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
-  /** When the search last took a line, and when lines last stepped aside. */
+  /** When OpenSearch last stored a line, and when lines were last postponed. */
   let storedAt = Number.NEGATIVE_INFINITY;
   let postponedAt = Number.NEGATIVE_INFINITY;
 
   const refuse = async (lines: readonly JudgedLine[]) => {
     const [first] = lines;
     if (first === undefined) return;
-    if (mayLogRefused()) log.error(reasonOf(first), 'the search refuses a line for good');
-    // They hold nothing up, also where no file can be written: they are counted, and the archive has them.
+    if (mayLogRefused()) log.error(reasonOf(first), 'OpenSearch permanently rejected a line');
+    // Continue even if the dead-letter file cannot be written: the lines are counted, and the archive has them.
     await refused.keep(lines).catch((error: unknown) => {
-      if (mayLogNotKept()) log.error({ err: error }, 'refused lines cannot be kept');
+      if (mayLogNotKept()) log.error({ err: error }, 'cannot save rejected lines');
     });
   };
 
-  /** One try. @returns the lines that are not settled by it */
+  /** Makes one delivery attempt. @returns the lines that need a retry */
   const tryOnce = async (lines: readonly LineToStore[], begun: Try): Promise<readonly JudgedLine[]> => {
     const answer = await client.add(lines);
     begun.signal.throwIfAborted();
@@ -60,7 +63,7 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
       return tryHalves(lines, begun);
     }
     if (answer.outcome === 'unavailable') {
-      if (mayLogWaiting()) log.warn({ err: answer.cause }, 'the search takes no lines: they wait');
+      if (mayLogWaiting()) log.warn({ err: answer.cause }, 'OpenSearch is unavailable: lines stay queued');
       return withoutAnswer(lines);
     }
     const judged = lines.map((line, index) => ({ line, why: answer.items[index] ?? NO_ANSWER }));
@@ -70,7 +73,7 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
     return [...later, ...suspect];
   };
 
-  /** Finds the line to blame. */
+  /** Bisects a rejected batch to find the offending line. */
   const tryHalves = async (lines: readonly LineToStore[], begun: Try): Promise<readonly JudgedLine[]> => {
     const middle = lines.length >> 1;
     const [first, second] = [lines.slice(0, middle), lines.slice(middle)];
@@ -85,12 +88,12 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
       postponedAt = performance.now();
       return true;
     } catch (error) {
-      if (mayLogWaiting()) log.warn({ err: error }, 'lines that the search does not take hold up others');
+      if (mayLogWaiting()) log.warn({ err: error }, 'cannot postpone failing lines: they are blocking other lines');
       return false;
     }
   };
 
-  /** Makes room for others, if the search takes others. @returns the lines that wait on */
+  /** Postpones or rejects failing lines, but only while OpenSearch stores other lines. @returns the lines to retry */
   const stepAside = async (
     lines: readonly JudgedLine[],
     { isLastTry, areToBlame, since }: { isLastTry: boolean; areToBlame: boolean; since: number },
@@ -110,12 +113,12 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
     let triedAt = Number.POSITIVE_INFINITY;
     for (let tries = 1; left.length > 0; tries += 1) {
       const isLastTry = tries >= TRIES_MAX;
-      // While the search takes nothing else, it is the one to blame.
+      // Blame the lines only if OpenSearch has stored others since the previous attempt.
       const areToBlame = isLastTry && storedAt >= triedAt;
       triedAt = performance.now();
       const waiting = await tryOnce(left, { at: triedAt, signal });
       if (waiting[0] !== undefined && waiting[0].why !== NO_ANSWER && mayLogWaiting())
-        log.warn(reasonOf(waiting[0]), 'the search does not take some lines now: they wait');
+        log.warn(reasonOf(waiting[0]), 'OpenSearch temporarily rejected some lines: retrying');
       left = (await stepAside(waiting, { isLastTry, areToBlame, since })).map(({ line }) => line);
       if (left.length > 0) await wait(nextWaitMs(0), undefined, { signal });
     }
@@ -132,7 +135,7 @@ function byVerdict(lines: readonly JudgedLine[]): Partial<Record<Verdict, readon
   return Object.groupBy(lines, ({ why }) => verdictOn(why));
 }
 
-/** Without the search's words, which quote the line. */
+/** Omits OpenSearch's error message, which quotes the line. */
 function reasonOf({ why: { status, error } }: JudgedLine) {
   return { statusCode: status, code: error?.type };
 }

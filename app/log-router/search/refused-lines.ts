@@ -1,15 +1,17 @@
-/** Lines that the search refuses for good, kept in a file for whoever corrects them or the search's fields. */
+/**
+ * A dead-letter file for lines that OpenSearch permanently rejects, so that an operator can fix them or the mapping.
+ */
 
 import { appendFile, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LineToStore, StoredOrNot } from './client.ts';
 
-/** Of the file that is written to, and of the one before, which it replaces. */
+/** The file is rotated at this size. One previous file is kept. */
 const FILE_BYTES_MAX = 2 ** 25;
 
 export interface RefusedLines {
   keep(lines: readonly JudgedLine[]): Promise<void>;
-  /** How many there were since this was last asked. */
+  /** Returns the number of lines rejected since the last call. */
   takeCount(): number;
 }
 
@@ -33,7 +35,7 @@ export function createRefusedLines(folder: string): RefusedLines {
   return {
     keep: (lines) => {
       count += lines.length;
-      // One after the other, also after one that failed.
+      // Serialize writes, and continue after a failed one.
       last = last.catch(() => undefined).then(() => write(lines));
       return last;
     },

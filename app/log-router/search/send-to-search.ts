@@ -1,4 +1,4 @@
-/** The reader of the queue that makes lines searchable. */
+/** The queue consumer that indexes log lines in OpenSearch. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { createLogPace, type Log } from '../../platform/log.ts';
@@ -7,13 +7,13 @@ import type { QueuedFrame, QueueReader } from '../queue/reader.ts';
 import type { LineToStore, SearchClient } from './client.ts';
 import type { Deliver } from './deliver.ts';
 
-/** Of frames; their documents are about as large. */
+/** Frame bytes per bulk request. The resulting documents are about the same size. */
 const BULK_BYTES = 2 ** 20;
-/** The way to the other region takes longer than the search needs for a bulk. */
+/** Concurrent bulk requests. The cross-region round trip takes longer than indexing one batch. */
 export const BULKS_MAX = 4;
-/** Lines gather for so long when all have been sent: fewer requests, each with more lines. */
+/** Delay after the reader has caught up, so that lines accumulate into fewer, larger requests. */
 const GATHER_MS = 250;
-/** Until the search says that it has one, lines wait. */
+/** Poll interval for the index template. Nothing is sent until it exists. */
 const TEMPLATE_EVERY_MS = 5000;
 const LOG_EVERY_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -22,22 +22,22 @@ interface SearchSenderOptions {
   readonly reader: QueueReader;
   readonly client: SearchClient;
   readonly deliver: Deliver;
-  /** Older lines are no longer in the search, and are not put there again. */
+  /** Retention in days. Older lines are skipped, because their index has been deleted. */
   readonly daysKept: number;
-  /** Waits so long before it reads again. @default not at all while many lines wait */
+  /** Delay between reads. @default none while there is a backlog */
   readonly pauseMs?: number;
-  /** How often it is asked whether lines can be stored. @default 5 s */
+  /** Poll interval for the index template. @default 5 s */
   readonly templateEveryMs?: number;
   readonly now: () => number;
   readonly signal: AbortSignal;
   readonly log: Log;
 }
 
-/** Sends until `signal` ends it. What has no answer by then is sent again after the next start. */
+/** Indexes lines until `signal` aborts. Unacknowledged lines are resent after the next start. */
 export async function sendToSearch(options: SearchSenderOptions): Promise<void> {
   const { reader, deliver, daysKept, pauseMs, now, signal } = options;
   await waitForTemplate(options);
-  /** In the order of the queue, whose position moves when the first ones are done. */
+  /** Bulk requests in queue order. The reader's position advances only past a finished prefix. */
   const bulks: { readonly end: number; readonly sent: Promise<void>; isDone: boolean }[] = [];
 
   const send = (frames: readonly QueuedFrame[], end: number) => {
@@ -47,14 +47,14 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
       bulk.isDone = true;
       const done = bulks.findIndex(({ isDone }) => !isDone);
       const [last] = bulks.splice(0, done === -1 ? bulks.length : done).slice(-1);
-      // Of adjacent finished bulks only the last one's position matters, which bounds the list.
+      // Keep only the last of each run of finished requests, which bounds the list.
       const needed = bulks.filter(({ isDone }, index) => !(isDone && bulks[index + 1]?.isDone));
       bulks.splice(0, bulks.length, ...needed);
       if (last !== undefined) await reader.finish(last.end);
     });
     const bulk = { end, sent, isDone: false };
     bulks.push(bulk);
-    // Awaited below, or left when all ends.
+    // Avoid an unhandled rejection. The promise is awaited below.
     sent.catch(() => undefined);
   };
 
@@ -63,7 +63,7 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
     const last = frames.at(-1);
     if (last === undefined) continue;
     send(frames, last.end);
-    // Finished bulks do not count: a rejected line is given up only while later lines are being stored.
+    // Count only unfinished requests: a failing line can be set aside only while later lines are being stored.
     const inFlight = bulks.filter(({ isDone }) => !isDone).map(({ sent }) => sent);
     if (inFlight.length >= BULKS_MAX) await untilAborted(Promise.race(inFlight), signal);
     const waitMs = pauseMs ?? (bytesOf(frames) < BULK_BYTES / 2 ? GATHER_MS : 0);
@@ -72,17 +72,18 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
   await Promise.allSettled(bulks.map(({ sent }) => sent));
 }
 
-/** An index that is made without the template would give fields wrong types for good. */
+/** An index created without the template would permanently have the wrong field types. */
 async function waitForTemplate(options: SearchSenderOptions): Promise<void> {
   const { client, templateEveryMs = TEMPLATE_EVERY_MS, signal, log } = options;
   const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   while (!signal.aborted) {
     try {
       if (await client.hasTemplate()) return;
-      if (mayLog()) log.error('the search has no template for lines, which an operator adds: lines wait');
+      if (mayLog())
+        log.error('OpenSearch has no index template: lines stay queued until an operator runs picl-idp logs init');
     } catch (error) {
       if (!signal.aborted && mayLog())
-        log.warn({ err: error }, 'the search does not say whether it can store lines: they wait');
+        log.warn({ err: error }, 'cannot check the OpenSearch index template: lines stay queued');
     }
     await untilAborted(wait(templateEveryMs, undefined, { signal }), signal);
   }
@@ -94,7 +95,7 @@ function lineOf(
 ): LineToStore | undefined {
   const { id, writtenAt, members } = documentOf(frame);
   if (writtenAt < oldest) return undefined;
-  // A machine whose clock is wrong makes no index of a day to come.
+  // An instance with a skewed clock must not create an index for a future day.
   return {
     id,
     writtenAt: writtenAt > newest ? frame.arrivedAt : writtenAt,
@@ -107,7 +108,7 @@ function bytesOf(frames: readonly QueuedFrame[]): number {
   return frames.reduce((bytes, { frame }) => bytes + frame.length, 0);
 }
 
-/** Waits, and takes the end of everything for an answer. */
+/** Awaits `work`, ignoring its error if `signal` has aborted. */
 async function untilAborted(work: Promise<unknown> | undefined, signal: AbortSignal): Promise<void> {
   try {
     await work;

@@ -1,4 +1,4 @@
-/** The parts of deployed environments that the commands of pages ask for, under the names that the templates give them. */
+/** Creates the AWS resources that the documented commands need in moto, named as in the templates. */
 
 import { AutoScalingClient, CreateAutoScalingGroupCommand } from '@aws-sdk/client-auto-scaling';
 import { CloudFormationClient, CreateStackCommand, DescribeStackResourceCommand } from '@aws-sdk/client-cloudformation';
@@ -23,14 +23,14 @@ import {
 import { machineGroups } from '../../../operator/machines.ts';
 
 const REGION = 'us-east-1';
-/** A cluster has several machines, and one that is ended has a successor. */
+/** Several instances per group, so that others remain after a command terminates one. */
 const MACHINES = 3;
 
 interface World {
   readonly url: string;
-  /** Of the environments, in one region. */
+  /** The environments' stacks in one region. */
   readonly stacks: readonly AssembledStack[];
-  /** The certificate of the webheads, which moto's stacks cannot make. */
+  /** The webheads' certificate, which moto's CloudFormation cannot create. */
   readonly certificateArn: string;
 }
 
@@ -69,7 +69,7 @@ export async function deployWorld({ url, stacks, certificateArn }: World): Promi
   for (const client of [ec2, groups, kms]) client.destroy();
 }
 
-/** Moto's stacks make volumes without their tags. */
+/** Moto's CloudFormation creates volumes without their tags. */
 async function tagVolumes(
   ec2: EC2Client,
   client: CloudFormationClient,
@@ -86,7 +86,10 @@ async function tagVolumes(
   client.destroy();
 }
 
-/** Each stack has its template's logical ids. Resources that no command asks for are topics, which moto makes quickly. */
+/**
+ * Creates stacks with the templates' logical ids. Resources that no command uses become SNS topics, which moto creates
+ * quickly.
+ */
 async function createStacks(
   client: CloudFormationClient,
   { stacks, certificateArn, vpcId }: Pick<World, 'stacks' | 'certificateArn'> & { readonly vpcId: string },
@@ -101,7 +104,8 @@ async function createStacks(
   for (const { name, template } of stacks) {
     const Resources = Object.fromEntries(
       Object.entries(template.Resources).map(([id, { Type, Properties: properties = {} }]) => {
-        // Moto's stacks make no certificate. A log group has its name as its id, and so can stand for one.
+        // Moto cannot create the certificate in a stack. A log group can stand in for it, because its physical id is
+        // its name.
         if (id.startsWith('WebheadBalancerCertificate')) {
           return [id, { Type: 'AWS::Logs::LogGroup', Properties: { LogGroupName: certificateArn } }];
         }

@@ -1,10 +1,10 @@
-/** The commands of pages that ask AWS, as a reader copies them. */
+/** Extracts the AWS CLI commands from the documentation. */
 
 import { readdirSync, readFileSync } from 'node:fs';
 
 export interface PageCommand {
   readonly page: string;
-  /** One line of a shell, behind the variables and functions that stand before it. */
+  /** A shell command, prefixed with the variable and function definitions that it needs. */
   readonly line: string;
 }
 
@@ -12,14 +12,14 @@ const FENCED = /```sh\n(.*?)```/gs;
 const RUNBOOK = 'runbook.md';
 const ASSIGNMENTS = /^([A-Z]+=\S+ ?)+$/;
 
-/** The shell functions of the runbook, and the variables before them. */
+/** Returns the runbook's block of shell variables and functions. */
 export function shellFunctions(): string {
   const [, block = ''] = /^### Shell functions$.*?```sh\n(.*?)```/ms.exec(textOf(RUNBOOK)) ?? [];
   if (block === '') throw new RangeError('the runbook has no block of shell functions');
   return block;
 }
 
-/** Every command of every page that begins with `aws`, every loop, and in the runbook with one of its functions; each line once. */
+/** Returns every distinct `aws` command and `for` loop in the docs, and the runbook's calls of its shell functions. */
 export function pageCommands(): readonly PageCommand[] {
   const functions = [...shellFunctions().matchAll(/^(\w+)\(\)/gm)].map(([, name]) => name);
   const pages = readdirSync('docs').filter((name) => name.endsWith('.md'));
@@ -37,7 +37,7 @@ export function pageCommands(): readonly PageCommand[] {
   return [...new Map(commands.map((command) => [command.line, command])).values()];
 }
 
-/** The lines of a block without comments; one that ends in a backslash goes on. */
+/** Splits a code block into lines, joining continuations and removing comments. */
 function linesOf(block: string): readonly string[] {
   return block
     .replaceAll(/ *\\\n\s*/g, ' ')

@@ -1,12 +1,12 @@
-/** The commands of pages that look for lines, as a reader copies them. */
+/** Extracts the log search commands from the documentation. */
 
 import { readFileSync } from 'node:fs';
 import { wordsOf } from '../sample-lines.ts';
 
-/** What a reader puts in place of a word, beside the environment. */
+/** Values for a command's placeholders. */
 type Replacements = Readonly<Record<string, string>>;
 
-/** Every `npx picl-idp logs find` and `tail` of a text, without the environment whose search it asks. */
+/** Returns every `npx picl-idp logs find` and `tail` command in a text, except pipelines. */
 export function commandsIn(text: string): readonly string[] {
   const fenced = [...text.matchAll(/^npx picl-idp logs (?:find|tail).*$/gm)].map(([line]) =>
     line.replace(/ +#.*$/, ''),
@@ -18,11 +18,14 @@ export function commandsIn(text: string): readonly string[] {
 export function article(heading: string): string {
   const text = readFileSync('docs/runbook.md', 'utf8');
   const [, body] = text.split(`\n## ${heading}\n`);
-  if (body === undefined) throw new RangeError(`the runbook has no article ${heading}`);
+  if (body === undefined) throw new RangeError(`the runbook has no entry ${heading}`);
   return body.split('\n## ')[0] ?? '';
 }
 
-/** Asks files in place of an environment's search: both find the same lines. Those that a service writes do not name its region. */
+/**
+ * Rewrites a command to search local files instead of OpenSearch. It drops `--region`, because local lines have no
+ * region.
+ */
 export function askingFiles(command: string, folder: string, replacements: Replacements): readonly string[] {
   const [, , ...words] = wordsOf(
     command

@@ -26,7 +26,7 @@ export interface Group {
   readonly name: string;
   readonly role: string;
   readonly desired: number;
-  /** Those in service. */
+  /** The instances in the InService state. */
   readonly instances: readonly GroupInstance[];
 }
 

@@ -21,7 +21,7 @@ interface CpuCounter {
   /** A process or an instance. */
   readonly id: string;
   readonly role: string;
-  /** Since it started. */
+  /** Cumulative CPU time since it started. */
   readonly cpuMs: number;
 }
 

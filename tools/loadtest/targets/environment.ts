@@ -17,9 +17,9 @@ import { RELEASE, retryFor, runScript, ssmProgram } from './ssm-program.ts';
 import { type Needs, type OpenTarget, type RunContext, seed, type Target } from './target.ts';
 
 const CLUSTERS = ['webhead', 'keysigner', 'dbwriter', 'tokenserver'];
-/** Token servers only hand out its name. */
+/** A placeholder storage node. Token servers only return its URL. */
 const STORAGE_NODE = 'https://storage.loadtest.invalid';
-/** For generators to prepare, finish their requests and check the new accounts. */
+/** Extra time for generators to prepare, finish their requests and check the new accounts. */
 const MARGIN_SECONDS = 600;
 /** Generous: Cassandra takes a few ms. */
 const SEED_SECONDS_PER_ACCOUNT = 0.05;
@@ -31,7 +31,7 @@ const HOUR_MS = 3_600_000;
 
 type NetworkFault = { readonly command: 'cut' | 'heal' } | { readonly command: 'lose'; readonly place: string };
 
-/** What the rehearsal can do that AWS cannot, or does differently. */
+/** The capabilities and overrides that are specific to a rehearsal. */
 interface Rehearsal {
   breakNetwork(fault: NetworkFault): Promise<unknown>;
   readonly measureCpu: MeasureCpu;
@@ -89,7 +89,7 @@ async function openEnvironment(
   await requireAccount({ account: environment.account, region: primary.name });
   const readPrimaryGroups = async () => (await readGroups(environment)).filter(({ region }) => region === primary.name);
   const instances = (await readGroups(environment)).flatMap((group) => group.instances);
-  // No fault takes a region's first zone.
+  // Faults never affect a region's first zone.
   const instanceOf = (role: string, region = primary) => {
     const own = instances.filter((one) => one.role === role && one.region === region.name);
     const chosen = own.find(({ zone }) => zone === region.zones[0]?.name) ?? own[0];

@@ -1,4 +1,4 @@
-/** What a run needs from the system under test, wherever that is. */
+/** The interface between a load test run and the system under test. */
 
 import type { Plan } from '../../../app/loadtest/plan.ts';
 import type { FaultName } from '../faults.ts';
@@ -12,23 +12,23 @@ export interface RunContext {
   say(line: string): void;
   /** Shows a line that later ones replace. */
   progress(line: string): void;
-  /** Registers a cleanup. All run when the run ends, however it does, the last one first. */
+  /** Registers a cleanup. Cleanups run in reverse order, on success or failure. */
   defer(cleanup: () => Promise<unknown>): void;
 }
 
 export interface Needs {
-  /** To seed. */
+  /** The number of accounts to seed. */
   readonly accounts: number;
-  /** Generator processes. A target may give fewer. */
+  /** The requested number of generator processes. A target may provide fewer. */
   readonly processes: number;
   readonly seconds: number;
 }
 
-/** Creating one starts nothing. */
+/** A system under test. Creating the object starts nothing. */
 export interface Target {
   readonly name: string;
   readonly topology: Evidence['topology'];
-  /** What lies between a webhead and a keysigner. */
+  /** Describes the hop between a webhead and a keysigner, for example "ALB". */
   readonly hopVia: string;
   /** The default number of seeded accounts is limited to this. */
   readonly accountsMax: number;

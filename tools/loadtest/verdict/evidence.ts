@@ -1,4 +1,4 @@
-/** What a finished run offers to judge the criteria by, and the form of a judgment. */
+/** The input and result types for evaluating a finished run against the criteria. */
 
 import type { ScenarioName } from '../../../app/loadtest/plan.ts';
 import type { LagSample as ProbeSample } from '../../../app/loadtest/store/probe.ts';
@@ -21,7 +21,7 @@ export interface Evidence {
   readonly lag: readonly LagSample[];
   /** Undefined unless the target is an environment, on AWS or in the rehearsal. */
   readonly topology: { readonly regions: number; readonly hasWitness: boolean } | undefined;
-  /** A text says why there is no price. */
+  /** A string explains why no price is available. */
   readonly cost: NonNullable<LoadTestResult['cost']> | string;
 }
 

@@ -15,7 +15,7 @@ import {
   slicesOf,
 } from './evidence.ts';
 
-/** Without a witness, only these go on while a region is lost or cut off. See docs/region-failures.md. */
+/** Without a witness, only these keep working while a region is lost or cut off. See docs/region-failures.md. */
 const LOCAL_REQUESTS = ['poll', 'certificate', 'login'];
 
 /** The time from a fault to its end, or to the next fault, which could be the cause of later errors. */

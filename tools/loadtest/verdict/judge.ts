@@ -7,7 +7,7 @@ import { conclude, type Evidence, FAILED_PERCENT_MAX, formatNumber, type Judgmen
 import { judgeDeploy, judgePartition, judgeRegionLoss, judgeZoneLoss } from './faults.ts';
 import { isLighterLoad, judgeErrors, judgeLag, judgeLatency, judgeRate } from './load.ts';
 
-/** These are judged without looking at the load. */
+/** These criteria do not depend on the load. */
 const WITHOUT_LOAD: readonly Criterion['kind'][] = ['accounts', 'cost'];
 
 export function judgeRun(evidence: Evidence): Pick<LoadTestResult, 'verdict' | 'summary' | 'criteria'> {
