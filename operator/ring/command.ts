@@ -4,9 +4,9 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { jsonOption } from '../../app/operator/options.ts';
 import { contactOption, ringOption } from '../options.ts';
 import type { CqlOptions } from './cql/command.ts';
+import type { Terminal } from './operation.ts';
 import type { RepairOptions } from './repair/command.ts';
 import type { StatusOptions } from './status/command.ts';
-import type { CommandParts } from './work-on-ring.ts';
 
 export function ringCommand(): Command {
   return new Command('ring')
@@ -103,7 +103,7 @@ function upgradeCommand(): Command {
 /** A command that says what it will do, and asks. @param load is called when it runs, so that `--help` stays fast. */
 function workCommand<Options>(
   name: string,
-  load: () => Promise<(environment: string | undefined, options: Options, parts: CommandParts) => Promise<void>>,
+  load: () => Promise<(environment: string | undefined, options: Options, context: Terminal) => Promise<void>>,
 ): Command {
   return new Command(name)
     .argument('[environment]', 'for example prod')

@@ -3,7 +3,8 @@
 import type { JoinMode } from '../../app/cassandra-node/configuration/joining.ts';
 import { ClusterRefused, gate } from '../../app/operator/cluster/gate.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
-import { MACHINE_MS_MAX, type StepParts, takeStep } from './steps.ts';
+import { STEPS } from './step-names.ts';
+import { MACHINE_MS_MAX, type StepContext, takeStep } from './steps.ts';
 import { faultsOf, statusAtStart } from './survey.ts';
 
 /** At 24 MiB a second, 500 GiB. */
@@ -20,12 +21,12 @@ interface JoinOptions {
 /** Starts a node, and waits until it has its rows and all see it. @throws ClusterRefused, GateClosed */
 export async function joinNode(
   node: PlannedNode,
-  parts: StepParts,
+  context: StepContext,
   { mode, together, mayHaveJoined }: JoinOptions,
 ): Promise<void> {
-  const { hosts, clock } = parts;
+  const { hosts, clock } = context;
   const { name } = node;
-  await takeStep(`${name} starts`, parts, async (onWaiting) => {
+  await takeStep(STEPS.start(name), context, async (onWaiting) => {
     await hosts.raise(node);
     await gate({ what: `${name} with an empty volume`, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
       const state = await hosts.admit(node, mode);
@@ -35,7 +36,7 @@ export async function joinNode(
       throw new ClusterRefused(`the release of ${name} cannot join a ring with rows: picl-idp ring roll renews it`);
     });
   });
-  await takeStep(`${name} takes its rows`, parts, (onWaiting) =>
+  await takeStep(STEPS.stream(name), context, (onWaiting) =>
     gate({ what: `${name} with its rows`, msMax: STREAM_MS_MAX, clock, onWaiting }, async () => {
       const { operationMode } = await statusAtStart(hosts, node);
       if (operationMode === 'JOINING_FAILED') {

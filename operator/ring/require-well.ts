@@ -3,7 +3,7 @@
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 import { requireOneMajor } from '../cluster/one-major.ts';
-import type { StepParts } from './steps.ts';
+import type { StepContext } from './steps.ts';
 import { faultsOf } from './survey.ts';
 
 /** Others may still see a node that has just ended. */
@@ -16,7 +16,7 @@ const SETTLED_MS_MAX = 60_000;
  */
 export async function requireWell(
   nodes: readonly PlannedNode[],
-  { hosts, clock }: Pick<StepParts, 'hosts' | 'clock'>,
+  { hosts, clock }: Pick<StepContext, 'hosts' | 'clock'>,
   why: string,
 ): Promise<void> {
   const until = clock.now() + SETTLED_MS_MAX;
@@ -32,8 +32,8 @@ export async function requireWell(
 /** Rows of a node are about to move. @throws ClusterRefused unless the others are well, and can stream to each other. */
 export async function requireOthers(
   others: readonly PlannedNode[],
-  { name, ...parts }: Pick<StepParts, 'hosts' | 'clock'> & { readonly name: string },
+  { name, ...context }: Pick<StepContext, 'hosts' | 'clock'> & { readonly name: string },
 ): Promise<void> {
-  await requireWell(others, parts, `the rows of ${name} are with the others`);
-  await requireOneMajor(parts.hosts, others);
+  await requireWell(others, context, `the rows of ${name} are with the others`);
+  await requireOneMajor(context.hosts, others);
 }

@@ -2,17 +2,19 @@
 
 import { gate } from '../../app/operator/cluster/gate.ts';
 import { KEYSPACES, type PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
-import { type StepParts, takeStep } from './steps.ts';
+import { STEPS } from './step-names.ts';
+import { type StepContext, takeStep } from './steps.ts';
 
 const KEYSPACE_MS_MAX = 12 * 3_600_000;
-const STEPS = {
-  cleanup: 'deletes rows that others have now',
-  'upgrade-files': 'rewrites the files of older versions',
-} as const;
 
-export function rewriteFiles(node: PlannedNode, command: keyof typeof STEPS, parts: StepParts): Promise<void> {
-  const { hosts, clock } = parts;
-  return takeStep(`${node.name} ${STEPS[command]}`, parts, async (onWaiting) => {
+export function rewriteFiles(
+  node: PlannedNode,
+  command: 'cleanup' | 'upgrade-files',
+  context: StepContext,
+): Promise<void> {
+  const { hosts, clock } = context;
+  const step = command === 'cleanup' ? STEPS.cleanup(node.name) : STEPS.upgradeSstables(node.name);
+  return takeStep(step, context, async (onWaiting) => {
     const { keyspaces } = await hosts.ask(node, 'status');
     // Cassandra's own keyspaces have old files too, and few rows.
     const rewritten = command === 'cleanup' ? KEYSPACES.filter((name) => keyspaces.includes(name)) : keyspaces;

@@ -1,17 +1,17 @@
 /** `picl-idp ring add`: says which planned nodes the ring lacks, asks, and brings them in. */
 
-import { type CommandParts, type WorkOptions, withTurn, workOnRing } from '../work-on-ring.ts';
+import { type OperationOptions, runOperation, type Terminal } from '../operation.ts';
 import { addNodes, newcomersOf } from './add.ts';
 
 /** @throws ClusterRefused when nothing was done; what `addNodes` throws. */
 export function addAndPrint(
   environment: string | undefined,
-  options: WorkOptions,
-  terminal: CommandParts,
+  options: OperationOptions,
+  terminal: Terminal,
 ): Promise<void> {
-  return workOnRing(environment, { ...options, ...terminal }, async (parts) => {
-    const { name, nodes } = parts.plan;
-    const newcomers = await newcomersOf(parts);
+  return runOperation(environment, { ...options, ...terminal }, async (context) => {
+    const { name, nodes } = context.plan;
+    const newcomers = await newcomersOf(context);
     const names = newcomers.map((node) => node.name);
     return {
       announcement:
@@ -24,9 +24,10 @@ export function addAndPrint(
               `${name} gets ${names.join(', ')}: each joins in five minutes on AWS, and one more for each GiB`,
               'One after the other: each has its rows before it answers. Clients go on.',
             ],
-      facts: { nodes: names },
-      run: () => withTurn(parts, newcomers, addNodes),
-      outcome: `${nodes.length} nodes have their rows`,
+      summary: () => ({ dryRun: options.dryRun, nodes: names }),
+      downNodes: newcomers,
+      run: addNodes,
+      outcome: () => `${nodes.length} nodes have their rows`,
     };
   });
 }

@@ -1,26 +1,19 @@
 /** Gives a data centre that is new in a ring its replicas: one of each row at a time, so that every majority knows what was decided before. */
 
-import type { Clock } from '../../../app/operator/cluster/gate.ts';
 import { dataCentresClause, readReplication } from '../../../app/operator/cluster/replication.ts';
 import {
   KEYSPACES,
   type Replication,
-  type RingPlan,
   replicationOf,
   systemReplication,
 } from '../../../app/operator/cluster/ring-plan.ts';
 import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
 import { SYSTEM_KEYSPACES } from '../../../app/operator/cluster/steps/system-keyspaces.ts';
 import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
-
-interface ReplicaParts {
-  readonly plan: RingPlan;
-  readonly session: RingSession;
-  readonly clock: Clock;
-}
+import type { OperationContext } from '../operation.ts';
 
 /** The keyspaces in which a data centre has fewer replicas than planned, and how each is replicated. */
-async function lacking({ plan, session }: ReplicaParts, dataCentre: string) {
+async function lacking({ plan, session }: OperationContext, dataCentre: string) {
   const wanted = new Map<string, Replication>([
     ...SYSTEM_KEYSPACES.map((name) => [name, systemReplication(plan)] as const),
     ...KEYSPACES.map((name) => [name, replicationOf(plan, name)] as const),
@@ -46,11 +39,15 @@ export async function hasReplicas(session: Pick<RingSession, 'read'>, dataCentre
  * it may not. So each is filled before the next one comes.
  * @param fill gives the data centre the rows that it lacks.
  */
-export async function addReplicas(parts: ReplicaParts, dataCentre: string, fill: () => Promise<void>): Promise<void> {
-  const { plan, session, clock } = parts;
+export async function addReplicas(
+  context: OperationContext,
+  dataCentre: string,
+  fill: () => Promise<void>,
+): Promise<void> {
+  const { plan, session, clock } = context;
   const nodes = plan.nodes.map(({ address }) => address);
   for (;;) {
-    const keyspaces = await lacking(parts, dataCentre);
+    const keyspaces = await lacking(context, dataCentre);
     if (keyspaces.length === 0) return;
     const least = Math.min(...keyspaces.map(({ count }) => count));
     for (const { name, has, count } of keyspaces.filter((one) => one.count === least)) {

@@ -59,17 +59,17 @@ async function runAll(statements: readonly string[], { runner, output }: RunPart
   return EXIT_OK;
 }
 
-async function runPiped({ input, ...parts }: RunParts & Pick<CqlParts, 'input'>): Promise<number> {
+async function runPiped({ input, ...deps }: RunParts & Pick<CqlParts, 'input'>): Promise<number> {
   let open = '';
   for await (const line of createInterface({ input })) {
     const { statements, rest } = cutStatements(`${open}${line}\n`);
-    const code = await runAll(statements, parts);
+    const code = await runAll(statements, deps);
     if (code !== EXIT_OK) return code;
     open = rest;
     if (open.length > OPEN_CHARACTERS_MAX) break;
   }
   if (open.trim() === '') return EXIT_OK;
-  parts.output.error('the last statement does not end with a semicolon, and was not run');
+  deps.output.error('the last statement does not end with a semicolon, and was not run');
   return EXIT_FAULT;
 }
 

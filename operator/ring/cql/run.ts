@@ -1,10 +1,10 @@
 /** Runs statements, and prints their rows page by page. */
 
 import type cassandra from 'cassandra-driver';
+import { withoutControls } from '../../../app/log-search/line.ts';
 import type { Output } from '../../../app/operator/options.ts';
 import { STATEMENT_MS_MAX } from '../../../app/storage/cassandra/migrate.ts';
 import { tableLines } from '../table-lines.ts';
-import { cellText, plainValue, valuesOf } from './values.ts';
 
 export interface CqlRunner {
   /** @throws Error of the ring or the driver. */
@@ -31,15 +31,15 @@ interface Levels {
 }
 type Allowed = typeof cassandra.types.consistencies;
 
-export function createRunner(parts: RunnerParts): CqlRunner {
+export function createRunner(deps: RunnerParts): CqlRunner {
   const levels: Levels = { consistency: 'localQuorum', serialConsistency: 'serial' };
   return {
     run: async (statement) => {
       const [isChoice, serial, named] = CONSISTENCY.exec(statement) ?? [];
-      if (isChoice === undefined) return runStatement(statement, levels, parts);
+      if (isChoice === undefined) return runStatement(statement, levels, deps);
       const which = serial === undefined ? 'consistency' : 'serialConsistency';
-      if (named !== undefined) levels[which] = levelOf(which, named, parts.driver.types.consistencies);
-      if (!parts.json) parts.output.log(`${serial ?? ''}CONSISTENCY ${inCql(levels[which])}`);
+      if (named !== undefined) levels[which] = levelOf(which, named, deps.driver.types.consistencies);
+      if (!deps.json) deps.output.log(`${serial ?? ''}CONSISTENCY ${inCql(levels[which])}`);
     },
   };
 }
@@ -52,8 +52,8 @@ function levelOf(which: keyof Levels, named: string, allowed: Allowed): keyof Al
   throw new Error(`consistency: got ${named}, allowed: ${known.map(inCql).join(', ')}`);
 }
 
-async function runStatement(statement: string, levels: Levels, parts: RunnerParts): Promise<void> {
-  const { driver, client, json, output } = parts;
+async function runStatement(statement: string, levels: Levels, deps: RunnerParts): Promise<void> {
+  const { driver, client, json, output } = deps;
   const { consistencies: allowed } = driver.types;
   let pageState: string | undefined;
   let count = 0;
@@ -70,7 +70,7 @@ async function runStatement(statement: string, levels: Levels, parts: RunnerPart
     printRows(
       result.columns.map(({ name }) => name),
       result.rows,
-      parts,
+      deps,
     );
     count += result.rows.length;
     pageState = result.pageState ?? undefined;
@@ -101,4 +101,29 @@ function printRows(
 /** For example `localQuorum` as LOCAL_QUORUM. */
 function inCql(level: string): string {
   return level.replace(/[A-Z]/g, '_$&').toUpperCase();
+}
+
+/** As JSON takes it. Whole numbers beyond 2^53 are text, and so is all that JSON has no form for. */
+function plainValue(value: unknown): unknown {
+  if (value === null || value === undefined) return null;
+  if (Buffer.isBuffer(value)) return `0x${value.toString('hex')}`;
+  if (Array.isArray(value)) return value.map(plainValue);
+  if (value instanceof Date) return value.toISOString();
+  if (typeof value !== 'object') return value;
+  if (Object.getPrototypeOf(value) === Object.prototype) {
+    return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, plainValue(member)]));
+  }
+  const number = Number(value);
+  return 'toNumber' in value && Number.isSafeInteger(number) ? number : String(value);
+}
+
+/** What people have typed may hold sequences that a terminal obeys: they are left out. */
+function cellText(value: unknown): string {
+  const plain = plainValue(value);
+  return withoutControls(typeof plain === 'string' ? plain : JSON.stringify(plain));
+}
+
+/** A row's values in the order of its columns. */
+function valuesOf(row: cassandra.types.Row, columns: readonly string[]): readonly unknown[] {
+  return columns.map((name) => row[name] as unknown);
 }

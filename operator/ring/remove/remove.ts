@@ -12,43 +12,42 @@ import {
 import { SYSTEM_KEYSPACES } from '../../../app/operator/cluster/steps/system-keyspaces.ts';
 import { activeFence, FENCES } from '../../../app/storage/cassandra/fences.ts';
 import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
+import type { OperationContext } from '../operation.ts';
 import { repairAll } from '../repair/steps.ts';
 import { requireOthers } from '../require-well.ts';
+import { STEPS } from '../step-names.ts';
 import { takeStep } from '../steps.ts';
-import type { NodeWorkParts, WorkParts } from '../work-on-ring.ts';
-
-type Parts = Omit<WorkParts, 'turn'>;
 
 const LEAVE_MS_MAX = 12 * 3_600_000;
 
 /** @throws ClusterRefused when its rows have no other place, or another node is not well; GateClosed after a timeout. */
-export async function removeNode(parts: NodeWorkParts): Promise<void> {
-  const { plan, node, hosts, turn } = parts;
+export async function removeNode(node: PlannedNode, context: OperationContext): Promise<void> {
+  const { plan, hosts, lock } = context;
   const others = plan.nodes.filter(({ name }) => name !== node.name);
   const isLastOfRegion = !others.some(({ dataCentre }) => dataCentre === node.dataCentre);
-  refuseNeeded(parts, { others, isLastOfRegion });
-  await requireOthers(others, { ...parts, name: node.name });
-  await turn?.begin(`ring remove: ${node.name}`);
+  refuseNeeded(node, context, { others, isLastOfRegion });
+  await requireOthers(others, { ...context, name: node.name });
+  await lock?.record(`remove:leaving:${node.name}`);
   // Of seven replicas four decided, the witness perhaps among them. Of the six that are left any four have one of the others.
-  if (isLastOfRegion) await dropReplicas(node.dataCentre, KEYSPACES, parts);
+  if (isLastOfRegion) await dropReplicas(node.dataCentre, KEYSPACES, context);
   const isAlive = (await hosts.ask(firstOf(others), 'status')).live.includes(node.address);
-  if (!isAlive && !isLastOfRegion) await repairAll(parts, [node]);
-  await leave(node, { ...parts, others, isAlive });
+  if (!isAlive && !isLastOfRegion) await repairAll(context, [node]);
+  await leave(node, { ...context, others, isAlive });
   // Cassandra has logins wherever there is a node, so that these go last.
-  if (isLastOfRegion) await dropReplicas(node.dataCentre, SYSTEM_KEYSPACES, parts);
-  await takeStep(`the machine of ${node.name} ends`, parts, () => hosts.retire(node));
-  await turn?.begin('');
+  if (isLastOfRegion) await dropReplicas(node.dataCentre, SYSTEM_KEYSPACES, context);
+  await takeStep(STEPS.terminate(node.name), context, () => hosts.retire(node));
+  await lock?.record('');
 }
 
 /** @throws ClusterRefused unless the region is fenced, none of its nodes is seen, and all others are well. */
-export async function removeRegion(region: string, parts: Parts): Promise<void> {
-  const { plan, hosts, session } = parts;
+export async function removeRegion(region: string, context: OperationContext): Promise<void> {
+  const { plan, hosts, session } = context;
   const lost = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
   const others = plan.nodes.filter((node) => !lost.includes(node));
   // The fence holds again as soon as the region has a replica anew, and keeps its services from rows that are not all there.
   if (activeFence(await session.read(FENCES), servingRegions(plan))?.region !== region)
     throw new ClusterRefused(`${region} is not fenced: picl-idp region fence ${region} declares it lost`);
-  await requireOthers(others, { ...parts, name: region });
+  await requireOthers(others, { ...context, name: region });
   const { live } = await hosts.ask(firstOf(others), 'status');
   const alive = lost.filter(({ address }) => live.includes(address)).map(({ name }) => name);
   if (alive.length > 0)
@@ -57,11 +56,11 @@ export async function removeRegion(region: string, parts: Parts): Promise<void> 
     );
   // Of four that decided, three may be lost. The fourth tells the others before a majority can do without it, or at least at once after.
   const { left, needed } = serialMajority(replicationOf(plan, 'picl_claims'), region);
-  if (left >= needed) await repairAll(parts, lost);
-  await dropReplicas(region, KEYSPACES, parts);
-  if (left < needed) await repairAll(parts, lost);
-  for (const node of lost) await leave(node, { ...parts, others, isAlive: false });
-  await dropReplicas(region, SYSTEM_KEYSPACES, parts);
+  if (left >= needed) await repairAll(context, lost);
+  await dropReplicas(region, KEYSPACES, context);
+  if (left < needed) await repairAll(context, lost);
+  for (const node of lost) await leave(node, { ...context, others, isAlive: false });
+  await dropReplicas(region, SYSTEM_KEYSPACES, context);
 }
 
 function firstOf([other]: readonly PlannedNode[]): PlannedNode {
@@ -71,11 +70,15 @@ function firstOf([other]: readonly PlannedNode[]): PlannedNode {
 
 function leave(
   node: PlannedNode,
-  { others, isAlive, ...parts }: Parts & { readonly others: readonly PlannedNode[]; readonly isAlive: boolean },
+  {
+    others,
+    isAlive,
+    ...context
+  }: OperationContext & { readonly others: readonly PlannedNode[]; readonly isAlive: boolean },
 ): Promise<void> {
-  const { hosts, clock } = parts;
+  const { hosts, clock } = context;
   const other = firstOf(others);
-  return takeStep(`${node.name} leaves`, parts, (onWaiting) =>
+  return takeStep(STEPS.remove(node.name), context, (onWaiting) =>
     gate({ what: `${node.name} out of the ring`, msMax: LEAVE_MS_MAX, clock, onWaiting }, async () => {
       const views = await Promise.all(others.map((one) => hosts.ask(one, 'status')));
       if (!views.some(({ members }) => members.includes(node.address))) return undefined;
@@ -89,7 +92,8 @@ function leave(
 
 /** A region has as many racks as replicas, and each rack has every row once. */
 function refuseNeeded(
-  { plan, node }: NodeWorkParts,
+  node: PlannedNode,
+  { plan }: OperationContext,
   { others, isLastOfRegion }: { readonly others: readonly PlannedNode[]; readonly isLastOfRegion: boolean },
 ): void {
   const region = plan.dataCentres.find(({ name }) => name === node.dataCentre);
@@ -103,7 +107,7 @@ function refuseNeeded(
 async function dropReplicas(
   dataCentre: string,
   keyspaces: readonly string[],
-  { plan, session, clock }: Parts,
+  { plan, session, clock }: OperationContext,
 ): Promise<void> {
   const nodes = plan.nodes.map(({ address }) => address);
   const away = plan.nodes.filter((node) => node.dataCentre === dataCentre).map(({ address }) => address);

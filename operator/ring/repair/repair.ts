@@ -34,7 +34,7 @@ export interface RepairProgress {
   readonly detail?: string;
 }
 
-interface RepairParts {
+interface RepairContext {
   readonly plan: RingPlan;
   readonly hosts: RingHosts;
   readonly session: Pick<RingSession, 'read'>;
@@ -49,18 +49,18 @@ interface RepairParts {
 }
 
 /** @throws ClusterRefused when a repair fails three times, or its node restarts; GateClosed when a node is not well for a quarter of an hour. */
-export async function repairRing(parts: RepairParts): Promise<void> {
-  const { plan, hosts, only, onProgress } = parts;
+export async function repairRing(context: RepairContext): Promise<void> {
+  const { plan, hosts, only, onProgress } = context;
   const nodes = only === undefined ? plan.nodes : [only];
   // One that goes on after a stop has compared some rows long ago, and one without all replicas has not compared all.
-  const isWhole = parts.since === undefined && parts.withoutAway !== true;
+  const isWhole = context.since === undefined && context.withoutAway !== true;
   const before = isWhole ? await surveyRing(hosts, plan.nodes) : [];
   for (const node of nodes) {
-    await awaitOthers(node, parts);
+    await awaitOthers(node, context);
     const { keyspaces } = await hosts.ask(node, 'status');
     for (const keyspace of REPAIRED_KEYSPACES.filter((name) => keyspaces.includes(name)))
-      await repairKeyspace(node, keyspace, parts);
-    if (parts.withoutAway !== true) await hosts.ask(node, 'repair-note');
+      await repairKeyspace(node, keyspace, context);
+    if (context.withoutAway !== true) await hosts.ask(node, 'repair-note');
     onProgress({ node: node.name, keyspace: undefined, state: 'done' });
   }
   for (const node of nodes) {
@@ -72,7 +72,7 @@ export async function repairRing(parts: RepairParts): Promise<void> {
 /** A repair compares all replicas of a row, and fails when one of them is away. */
 export async function awaitOthers(
   node: PlannedNode,
-  { plan, hosts, clock, onProgress }: Pick<RepairParts, 'plan' | 'hosts' | 'clock' | 'onProgress'>,
+  { plan, hosts, clock, onProgress }: Pick<RepairContext, 'plan' | 'hosts' | 'clock' | 'onProgress'>,
 ): Promise<void> {
   const onWaiting = (detail: string) => onProgress({ node: node.name, keyspace: undefined, state: 'waiting', detail });
   await gate({ what: `repair ${node.name}`, msMax: TOGETHER_MS_MAX, clock, onWaiting }, async () => {
@@ -82,8 +82,8 @@ export async function awaitOthers(
   });
 }
 
-async function repairKeyspace(node: PlannedNode, keyspace: string, parts: RepairParts): Promise<void> {
-  const { hosts, session, only, since, withoutAway = false, clock, onProgress } = parts;
+async function repairKeyspace(node: PlannedNode, keyspace: string, context: RepairContext): Promise<void> {
+  const { hosts, session, only, since, withoutAway = false, clock, onProgress } = context;
   const ranges = only === undefined ? 'primary' : 'own';
   const tell = (state: RepairProgress['state'], detail?: string) =>
     onProgress({ node: node.name, keyspace, state, ...(detail === undefined ? {} : { detail }) });

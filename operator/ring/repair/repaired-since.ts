@@ -19,11 +19,11 @@ export async function repairedSince(
   const tables = await session.read('SELECT table_name FROM system_schema.tables WHERE keyspace_name = ? LIMIT 1', [
     keyspace,
   ]);
-  const parts = await session.read(
+  const history = await session.read(
     'SELECT parent_id, coordinator FROM system_distributed.repair_history WHERE keyspace_name = ? AND columnfamily_name = ? AND id > minTimeuuid(?)',
     [keyspace, String(tables[0]?.['table_name']), new Date(since)],
   );
-  const own = parts.filter(({ coordinator }) => String(coordinator) === address);
+  const own = history.filter(({ coordinator }) => String(coordinator) === address);
   const repairs = await Promise.all(
     [...new Set(own.map((part) => String(part['parent_id'])))].map((id) =>
       session.read(

@@ -3,19 +3,19 @@
 import { gate } from '../../../app/operator/cluster/gate.ts';
 import { type PlannedNode, type RingPlan, servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
 import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
-import { takeStep } from '../steps.ts';
-import type { RingParts } from '../work-on-ring.ts';
+import { STEPS, type StepName } from '../step-names.ts';
+import { type StepContext, takeStep } from '../steps.ts';
 import { type RepairProgress, repairRing } from './repair.ts';
 
-type Parts = RingParts & { readonly session: Pick<RingSession, 'read'> };
+type RepairStepContext = StepContext & { readonly session: Pick<RingSession, 'read'> };
 
 /** A machine takes minutes to end, and nodes some 20 s to be sure of it. */
 const NOTICED_MS_MAX = 600_000;
 
 /** All replicas of a node's rows are compared. */
-export function repairNode(step: string, only: PlannedNode, parts: Parts): Promise<void> {
-  return takeStep(step, parts, (onWaiting) =>
-    repairRing({ ...parts, only, since: undefined, onProgress: told(onWaiting) }),
+export function repairNode(step: StepName, only: PlannedNode, context: RepairStepContext): Promise<void> {
+  return takeStep(step, context, (onWaiting) =>
+    repairRing({ ...context, only, since: undefined, onProgress: told(onWaiting) }),
   );
 }
 
@@ -24,11 +24,11 @@ export function repairNode(step: string, only: PlannedNode, parts: Parts): Promi
  * other one gives it to the third.
  * @param lost nodes that take no part.
  */
-export function repairAll(parts: Parts, lost: readonly PlannedNode[] = []): Promise<void> {
-  const { hosts, clock } = parts;
-  const plan = { ...parts.plan, nodes: parts.plan.nodes.filter((node) => !lost.includes(node)) };
+export function repairAll(context: RepairStepContext, lost: readonly PlannedNode[] = []): Promise<void> {
+  const { hosts, clock } = context;
+  const plan = { ...context.plan, nodes: context.plan.nodes.filter((node) => !lost.includes(node)) };
   const withoutAway = lost.length > 0;
-  return takeStep(`${withoutAway ? 'the others' : 'all nodes'} compare their rows`, parts, async (onWaiting) => {
+  return takeStep(withoutAway ? STEPS.repairOthers : STEPS.repairAll, context, async (onWaiting) => {
     // A repair that takes a dead node for alive would wait for its answer, and fail.
     for (const { name, address } of lost) {
       await gate({ what: `others miss ${name}`, msMax: NOTICED_MS_MAX, clock, onWaiting }, async () => {
@@ -36,8 +36,8 @@ export function repairAll(parts: Parts, lost: readonly PlannedNode[] = []): Prom
         return views.some(({ live }) => live.includes(address)) ? `others still see ${name}` : undefined;
       });
     }
-    for (const only of wholeRack(parts.plan, lost))
-      await repairRing({ ...parts, plan, only, since: undefined, withoutAway, onProgress: told(onWaiting) });
+    for (const only of wholeRack(context.plan, lost))
+      await repairRing({ ...context, plan, only, since: undefined, withoutAway, onProgress: told(onWaiting) });
   });
 }
 

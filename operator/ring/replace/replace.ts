@@ -2,67 +2,71 @@
 
 import type { Admission } from '../../../app/cassandra-node/configuration/admit.ts';
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
+import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
 import { explain } from '../../../app/operator/explain.ts';
 import { joinNode } from '../join-node.ts';
+import type { OperationContext } from '../operation.ts';
 import { repairAll, repairNode } from '../repair/steps.ts';
 import { requireOthers } from '../require-well.ts';
+import { wasInterruptedAt } from '../resume-state.ts';
+import { STEPS } from '../step-names.ts';
 import { takeStep } from '../steps.ts';
 import { faultsOf } from '../survey.ts';
-import type { NodeWorkParts } from '../work-on-ring.ts';
 
-export interface ReplaceParts extends Omit<NodeWorkParts, 'session'> {
+export interface ReplaceContext extends Omit<OperationContext, 'session'> {
+  readonly node: PlannedNode;
   readonly session: Pick<RingSession, 'read'>;
   /** Whether it gets an empty volume in place of the one that is lost, or has a file that cannot be read. */
   readonly newVolume: boolean;
 }
 
-/** How a turn records what is half done, for whoever goes on after a stop. */
-const STAGES = ['others compare their rows', 'takes its rows', 'misses what was written meanwhile'] as const;
+const STAGES = ['pre-repair', 'streaming', 'post-repair'] as const;
 type Stage = (typeof STAGES)[number];
 
 /**
  * Goes on after a stop, from what the turn and the node's volume say.
  * @throws ClusterRefused when another node is not well, or this one has its rows; GateClosed after a timeout.
  */
-export async function replaceNode(parts: ReplaceParts): Promise<void> {
-  const { plan, node, newVolume, hosts, turn } = parts;
-  const workAt = (stage: Stage) => `ring replace ${node.name}: ${stage}`;
+export async function replaceNode(context: ReplaceContext): Promise<void> {
+  const { plan, node, newVolume, hosts, lock } = context;
+  const stateAt = (stage: Stage) => `replace:${stage}:${node.name}` as const;
   const others = plan.nodes.filter(({ name }) => name !== node.name);
-  await requireOthers(others, { ...parts, name: node.name });
-  const recorded = STAGES.find((stage) => turn?.left === workAt(stage));
-  const left = recorded !== undefined && (await isLostAgain(parts)) ? undefined : recorded;
-  if (left === undefined || left === 'others compare their rows') {
-    const volume = await lookAtVolume(parts);
+  await requireOthers(others, { ...context, name: node.name });
+  const recorded = STAGES.find((stage) => wasInterruptedAt(lock, stateAt(stage)));
+  const resumeAt = recorded !== undefined && (await isLostAgain(context)) ? undefined : recorded;
+  if (resumeAt === undefined || resumeAt === 'pre-repair') {
+    const volume = await lookAtVolume(context);
     if (volume !== 'joining') {
-      await turn?.begin(workAt('others compare their rows'));
+      await lock?.record(stateAt('pre-repair'));
       if (newVolume && volume !== 'empty')
-        await takeStep(`${node.name} gets a new volume`, parts, () => hosts.newVolume(node));
+        await takeStep(STEPS.replaceVolume(node.name), context, () => hosts.newVolume(node));
       // Once it takes no writes any more: one that it had confirmed would else be left with one replica.
-      await repairAll(parts, [node]);
+      await repairAll(context, [node]);
     }
   }
-  if (left !== 'misses what was written meanwhile') {
-    await turn?.begin(workAt('takes its rows'));
-    await joinNode(node, parts, {
-      ...{ mode: 'replace', together: plan.nodes },
-      mayHaveJoined: left === 'takes its rows',
+  if (resumeAt !== 'post-repair') {
+    await lock?.record(stateAt('streaming'));
+    await joinNode(node, context, {
+      mode: 'replace',
+      together: plan.nodes,
+      mayHaveJoined: resumeAt === 'streaming',
     });
   }
-  await turn?.begin(workAt('misses what was written meanwhile'));
-  await repairNode(`${node.name} gets what was written meanwhile`, node, parts);
-  await turn?.begin('');
+  await lock?.record(stateAt('post-repair'));
+  await repairNode(STEPS.postRepair(node.name), node, context);
+  await lock?.record('');
 }
 
 /** A record of a run that nobody ended may be months old. */
-async function isLostAgain({ node, newVolume, hosts }: ReplaceParts): Promise<boolean> {
+async function isLostAgain({ node, newVolume, hosts }: ReplaceContext): Promise<boolean> {
   const volume = await hosts.admit(node).catch(() => undefined);
   if (volume === 'empty') return true;
   return newVolume && volume !== 'joining' && (await faultsOf(hosts, [node])) !== undefined;
 }
 
 /** @throws ClusterRefused unless the node has no rows, or is to lose them. */
-async function lookAtVolume({ node, newVolume, hosts }: ReplaceParts): Promise<Admission | 'unknown' | undefined> {
+async function lookAtVolume({ node, newVolume, hosts }: ReplaceContext): Promise<Admission | 'unknown' | undefined> {
   let why = `${node.name} has its rows`;
   try {
     const volume = await hosts.admit(node);

@@ -3,16 +3,18 @@
 import { ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
 import { initializeRing } from '../../../app/operator/cluster/initialize-ring.ts';
 import type { RingRole } from '../../../app/operator/cluster/logins.ts';
-import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
+import { openRingSession, type RingSession } from '../../../app/operator/cluster/ring-session.ts';
 import { otherRoleRemedy, revokeRights } from '../../../app/operator/cluster/steps/roles.ts';
 import { explain } from '../../../app/operator/explain.ts';
 import { eachOf } from '../../../app/platform/each-of.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
-import { loginsOf } from '../../cluster/target.ts';
+import { loginsOf, type RingTarget } from '../../cluster/target.ts';
 import { runner } from '../../this-process.ts';
+import type { ClusterContext } from '../operation.ts';
 import { repairAll } from '../repair/steps.ts';
+import { openSession } from '../session.ts';
+import { STEPS } from '../step-names.ts';
 import { takeStep } from '../steps.ts';
-import { asOperator, type TargetParts } from '../work-on-ring.ts';
 import { completeJournals } from './journals.ts';
 import { withStore } from './operator-store.ts';
 import { type Replayed, replayEntry } from './replay.ts';
@@ -43,54 +45,61 @@ interface Restore {
  * Has the ring of before take no more changes, and saves its last ones.
  * @throws ClusterRefused when it does not succeed.
  */
-export function closeRing(parts: TargetParts, { at, thoughUnrecorded }: Restore): Promise<void> {
-  const { target, clock, onProgress } = parts;
-  const step = 'the ring is closed, and its last events are saved';
+export function closeRing(context: ClusterContext, { at, thoughUnrecorded }: Restore): Promise<void> {
+  const { target, clock, onProgress } = context;
+  const step = STEPS.closeCluster;
   const failed = (error: unknown) => {
-    if (thoughUnrecorded) return onProgress({ step, state: 'warning', detail: explain(error) });
+    if (thoughUnrecorded) return onProgress({ ...step, state: 'warning', detail: explain(error) });
     throw new ClusterRefused(
       `the last events of the ring cannot be saved: ${explain(error)}. --though-unrecorded goes on with what the journals have; picl-idp cluster init opens a ring again that has its volumes`,
     );
   };
-  return takeStep(step, parts, async () => {
+  return takeStep(step, context, async () => {
     const logins = await loginsOf(target);
-    await asOperator(target, (session) => revokeRights(session, logins)).catch(failed);
+    await withSession(target, (session) => revokeRights(session, logins)).catch(failed);
     await clock.sleep(LAST_EVENT_MS);
     await completeJournals(target, at).catch(failed);
   });
 }
 
 /** Repairs a restored ring, gives it today's schema and passwords, ends what was ended since, and lets services in. */
-export async function openRestored(given: TargetParts, { at, thoughUnrecorded }: Restore): Promise<void> {
+export async function openRestored(given: ClusterContext, { at, thoughUnrecorded }: Restore): Promise<void> {
   // It knows the passwords of its night.
-  const parts = { ...given, target: { ...given.target, login: (role: RingRole) => given.target.login(role, at) } };
-  const { target, plan, hosts, clock, onProgress } = parts;
-  await takeStep('the operator logs in', parts, (onWaiting) =>
+  const context = { ...given, target: { ...given.target, login: (role: RingRole) => given.target.login(role, at) } };
+  const { target, plan, hosts, clock, onProgress } = context;
+  await takeStep(STEPS.logIn, context, (onWaiting) =>
     gate({ what: 'a login with the password that the backup has', msMax: ANSWER_MS_MAX, clock, onWaiting }, () =>
-      asOperator(target, async () => undefined),
+      withSession(target, async () => undefined),
     ),
   );
   // Before any conditional write: the nodes are of different minutes, and each knows other decisions.
-  await asOperator(target, (session) => repairAll({ ...parts, session }));
-  const step = 'the ring is opened';
-  await takeStep(step, parts, async (onWaiting) => {
+  await withSession(target, (session) => repairAll({ ...context, session }));
+  const step = STEPS.openCluster;
+  await takeStep(step, context, async (onWaiting) => {
     const otherRoles = await initializeRing({
       ...{ plan, hosts, clock, contact: target.contact, logins: await loginsOf(target) },
       ...{ atOnce: plan.nodes.length, runner: runner(), open: openRingSession },
       onProgress: (progress) => progress.state === 'begun' && onWaiting(progress.step),
       beforeRights: async () => {
-        await endSessions(parts);
-        for (const [region, place] of target.journals) await replayJournal({ region, place, thoughUnrecorded }, parts);
+        await endSessions(context);
+        for (const [region, place] of target.journals)
+          await replayJournal({ region, place, thoughUnrecorded }, context);
       },
     });
     for (const role of otherRoles)
-      onProgress({ step, state: 'warning', detail: `role ${role} is not planned; ${otherRoleRemedy(role)}` });
+      onProgress({ ...step, state: 'warning', detail: `role ${role} is not planned; ${otherRoleRemedy(role)}` });
   });
 }
 
-function endSessions(parts: TargetParts): Promise<void> {
-  return takeStep('all sessions, tokens and devices end', parts, () =>
-    asOperator(parts.target, async (session) => {
+/** Uses a new connection each time, because a restore replaces both the nodes and the passwords. */
+async function withSession(target: RingTarget, use: (session: RingSession) => Promise<void>): Promise<undefined> {
+  const session = await openSession(target, await target.login('operator'));
+  await use(session).finally(() => session.close());
+}
+
+function endSessions(context: ClusterContext): Promise<void> {
+  return takeStep(STEPS.deleteCredentials, context, () =>
+    withSession(context.target, async (session) => {
       for (const table of CREDENTIAL_TABLES) await session.change(`TRUNCATE picl.${table}`);
     }),
   );
@@ -99,24 +108,24 @@ function endSessions(parts: TargetParts): Promise<void> {
 /** All of it, not only what is newer than the backup: that may be of a ring which was half restored itself. */
 function replayJournal(
   { region, place, thoughUnrecorded }: { readonly region: string; readonly place: string } & Omit<Restore, 'at'>,
-  parts: TargetParts,
+  context: ClusterContext,
 ): Promise<void> {
-  const { target, clock, onProgress } = parts;
-  const what = `the journal of ${region} is replayed`;
+  const { target, clock, onProgress } = context;
+  const step = STEPS.replayJournal(region);
   async function* readable() {
     try {
       yield* openJournal(place).read(0);
     } catch (error) {
       if (!thoughUnrecorded) throw error;
-      onProgress({ step: what, state: 'warning', detail: `it cannot be read to its end: ${explain(error)}` });
+      onProgress({ ...step, state: 'warning', detail: `it cannot be read to its end: ${explain(error)}` });
     }
   }
-  return takeStep(what, parts, (onWaiting) =>
+  return takeStep(step, context, (onWaiting) =>
     withStore(target, region, async (store) => {
       const changed: Record<Replayed, Set<string>> = { deleted: new Set(), verified: new Set(), mustReset: new Set() };
       let [entries, highest] = [0, 0];
       await eachOf(readable(), { atOnce: ENTRIES_AT_ONCE }, async (entry) => {
-        await gate({ what, msMax: ANSWER_MS_MAX, clock, onWaiting }, async () => {
+        await gate({ what: step.title, msMax: ANSWER_MS_MAX, clock, onWaiting }, async () => {
           const replayed = await replayEntry(entry, { store, accountsHost: target.accountsHost, now: clock.now });
           if (replayed !== undefined && 'uid' in entry) changed[replayed].add(entry.uid);
           return undefined;

@@ -6,22 +6,21 @@ import { explain } from '../../../app/operator/explain.ts';
 import type { Output } from '../../../app/operator/options.ts';
 import { openTarget, type RingTarget } from '../../cluster/target.ts';
 import { nodeNamed } from '../node-named.ts';
-import { tableLines } from '../table-lines.ts';
 import {
-  type CommandParts,
-  type TargetParts,
-  type Work,
-  type WorkOptions,
-  withTurn,
-  workOnRing,
-} from '../work-on-ring.ts';
+  type ClusterContext,
+  type Operation,
+  type OperationOptions,
+  runOperation,
+  type Terminal,
+} from '../operation.ts';
+import { tableLines } from '../table-lines.ts';
 import { type BackupSet, backupSets, requireEnough, setNamed, timeText } from './backup-sets.ts';
 import { closeRing, openRestored } from './closed-ring.ts';
 import { readSummary } from './journals.ts';
 import { restoreNode } from './one-node.ts';
 import { restoreRing } from './whole-ring.ts';
 
-export interface RestoreOptions extends WorkOptions {
+export interface RestoreOptions extends OperationOptions {
   readonly backup?: string;
   readonly node?: string;
   readonly all: boolean;
@@ -32,7 +31,7 @@ export interface RestoreOptions extends WorkOptions {
 export async function restoreAndPrint(
   environment: string | undefined,
   options: RestoreOptions,
-  terminal: CommandParts,
+  terminal: Terminal,
 ): Promise<void> {
   const { backup, node, all, ring, contact } = options;
   if (node === undefined && !all) {
@@ -40,9 +39,9 @@ export async function restoreAndPrint(
       throw new ClusterRefused('what goes back: one node by --node, or the whole ring by --all');
     return listBackups(await openTarget({ environment, ring, contact }), options, terminal.output);
   }
-  return workOnRing(environment, { ...options, ...terminal }, async (parts) => {
-    const set = setNamed(backupSets(await parts.target.readBackups()), backup ?? '');
-    return node === undefined ? ofRing(set, options, parts) : ofNode(set, node, parts);
+  return runOperation(environment, { ...options, ...terminal }, async (context) => {
+    const set = setNamed(backupSets(await context.target.readBackups()), backup ?? '');
+    return node === undefined ? ofRing(set, options, context) : ofNode(set, { ...options, node }, context);
   });
 }
 
@@ -62,8 +61,12 @@ async function listBackups({ plan, readBackups }: RingTarget, { json }: RestoreO
       output.log(line);
 }
 
-function ofNode(set: BackupSet, name: string, parts: TargetParts): Work {
-  const node = nodeNamed(parts.plan, name);
+function ofNode(
+  set: BackupSet,
+  { node: name, dryRun }: RestoreOptions & { readonly node: string },
+  context: ClusterContext,
+): Operation {
+  const node = nodeNamed(context.plan, name);
   const backup = set.backups.get(name);
   if (backup === undefined)
     throw new ClusterRefused(`${set.name} has no backup of ${name}: picl-idp ring replace needs none`);
@@ -73,14 +76,19 @@ function ofNode(set: BackupSet, name: string, parts: TargetParts): Work {
       'It gets all that was written since from the others, and answers nobody before. Nothing is lost.',
       'Clients go on. Until it is done, no other ring node of its region may be away: stop no machine.',
     ],
-    facts: { node: name, backup: set.name },
-    run: () => withTurn(parts, [node], (work) => restoreNode(backup, { ...work, node })),
-    outcome: `${name} has its rows again`,
+    summary: () => ({ dryRun, node: name, backup: set.name }),
+    downNodes: [node],
+    run: (context) => restoreNode(node, backup, context),
+    outcome: () => `${name} has its rows again`,
   };
 }
 
-async function ofRing(set: BackupSet, { thoughUnrecorded }: RestoreOptions, parts: TargetParts): Promise<Work> {
-  const { plan, target, clock } = parts;
+async function ofRing(
+  set: BackupSet,
+  { thoughUnrecorded, dryRun }: RestoreOptions,
+  context: ClusterContext,
+): Promise<Operation> {
+  const { plan, target, clock } = context;
   requireEnough(plan, { backedUp: [...set.backups.keys()], without: set.failed });
   const journals = await Promise.all(
     servingRegions(plan).map(async (region) => {
@@ -112,13 +120,15 @@ async function ofRing(set: BackupSet, { thoughUnrecorded }: RestoreOptions, part
       ...(empty.length === 0 ? [] : [`Without a backup, and filled by the others: ${empty.join(', ')}.`]),
       'No ring can record this turn: see that nobody else works on it.',
     ],
-    facts: { backup: set.name },
+    summary: () => ({ dryRun, backup: set.name }),
+    skipLock: true,
     run: () =>
       restoreRing(set, {
-        ...parts,
-        close: ({ wasClosed }) => closeRing(parts, { at: set.at, thoughUnrecorded: thoughUnrecorded || wasClosed }),
-        open: (members) => openRestored({ ...parts, plan: members }, { at: set.at, thoughUnrecorded }),
+        ...context,
+        close: ({ wasClosed }) => closeRing(context, { at: set.at, thoughUnrecorded: thoughUnrecorded || wasClosed }),
+        open: (members) => openRestored({ ...context, plan: members }, { at: set.at, thoughUnrecorded }),
       }),
-    outcome: `restored to ${set.name}: repeat what operators have changed since, storage nodes and fences, and run picl-idp doctor`,
+    outcome: () =>
+      `restored to ${set.name}: repeat what operators have changed since, storage nodes and fences, and run picl-idp doctor`,
   };
 }

@@ -4,12 +4,14 @@ import { AWAY_DAYS_MAX } from '../../../app/cassandra-node/configuration/volume.
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import type { Backup } from '../../cluster/target.ts';
+import type { OperationContext } from '../operation.ts';
 import { repairAll, repairNode } from '../repair/steps.ts';
 import { requireOthers } from '../require-well.ts';
+import { wasInterruptedAt } from '../resume-state.ts';
 import { rewriteFiles } from '../rewrite-files.ts';
+import { STEPS } from '../step-names.ts';
 import { awaitStep } from '../steps.ts';
 import { faultsOf, statusAtStart } from '../survey.ts';
-import type { NodeWorkParts } from '../work-on-ring.ts';
 import { giveVolume, isAt, prepareVolumes, reachMachine, refuseHalfRestored } from './volumes.ts';
 
 const DAY_MS = 86_400_000;
@@ -19,32 +21,32 @@ const INSTEAD = 'take a newer one, or picl-idp ring replace --new-volume, which 
  * Goes on after a stop, from what the turn and the node's volume say.
  * @throws ClusterRefused when another node is not well, or the backup would bring back what is gone; GateClosed after a timeout.
  */
-export async function restoreNode(backup: Backup, parts: NodeWorkParts): Promise<void> {
-  const { plan, node, hosts, turn } = parts;
+export async function restoreNode(node: PlannedNode, backup: Backup, context: OperationContext): Promise<void> {
+  const { plan, hosts, lock } = context;
   const { name } = node;
   const others = plan.nodes.filter((one) => one !== node);
-  await requireOthers(others, { ...parts, name });
-  const repaired = `ring restore ${name} of ${backup.id}: is repaired`;
-  const volume = await reachMachine(node, parts);
+  await requireOthers(others, { ...context, name });
+  const repaired = `restore:repaired:${name}:${backup.id}` as const;
+  const volume = await reachMachine(node, context);
   // One that joined a moment ago may still have its mode.
   const isAside = isAt(volume, backup, 'restore-node') && (await faultsOf(hosts, [node])) !== undefined;
   // Nobody knows for how long one has been aside since its repair.
-  if (turn?.left !== repaired || isAside) {
+  if (!wasInterruptedAt(lock, repaired) || isAside) {
     await refuseHalfRestored(hosts, others);
-    await refuseStale(backup.at, others, parts);
-    const hostId = await hostIdOf(node, others, parts);
-    await turn?.begin(`ring restore ${name}`);
+    await refuseStale(backup.at, others, context);
+    const hostId = await hostIdOf(node, others, context);
+    await lock?.record(`restore:restoring:${name}`);
     if (!isAside) {
       if (!isAt(volume, backup, 'waits')) {
-        await prepareVolumes([{ node, backup }], parts);
-        await giveVolume(node, backup, parts);
+        await prepareVolumes([{ node, backup }], context);
+        await giveVolume(node, backup, context);
       }
       // The volume of a node that is down is backed up each night all the same.
-      await refuseStale((await hosts.ask(node, 'restore-look')).memberAt, others, parts);
-      await repairAll(parts, [node]);
+      await refuseStale((await hosts.ask(node, 'restore-look')).memberAt, others, context);
+      await repairAll(context, [node]);
       await hosts.admit(node, 'restore-node');
     }
-    await awaitStep(`${name} starts aside`, parts, async () => {
+    await awaitStep(STEPS.startUnjoined(name), context, async () => {
       const { live, schemaVersions, hostId: restored } = await statusAtStart(hosts, node);
       // A node that was removed and added again is another one to Cassandra, with other rows.
       if (restored !== hostId)
@@ -53,22 +55,26 @@ export async function restoreNode(backup: Backup, parts: NodeWorkParts): Promise
       if (!others.every(({ address }) => live.includes(address))) return 'it does not see all others';
       return Object.keys(schemaVersions).length === 1 ? undefined : 'it has the schema of its backup';
     });
-    await repairNode(`${name} gets what was written since its backup`, node, parts);
-    await turn?.begin(repaired);
+    await repairNode(STEPS.repairRestored(name), node, context);
+    await lock?.record(repaired);
   }
-  await awaitStep(`${name} joins`, parts, async () => {
+  await awaitStep(STEPS.join(name), context, async () => {
     // It may have started again since its repair.
     if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra starts';
     await hosts.ask(node, 'join');
     return faultsOf(hosts, plan.nodes);
   });
-  await repairNode(`${name} gets what was written meanwhile`, node, parts);
+  await repairNode(STEPS.postRepair(name), node, context);
   // Its backup may be from before `ring add`. No repair reaches the rows that it gave away then, and `ring remove` would hand them back.
-  await rewriteFiles(node, 'cleanup', parts);
+  await rewriteFiles(node, 'cleanup', context);
 }
 
 /** A repair gives all others what the node has and they have not. @param at of its rows, in ms. */
-async function refuseStale(at: number, others: readonly PlannedNode[], { hosts, clock }: NodeWorkParts): Promise<void> {
+async function refuseStale(
+  at: number,
+  others: readonly PlannedNode[],
+  { hosts, clock }: OperationContext,
+): Promise<void> {
   if (clock.now() - at > AWAY_DAYS_MAX * DAY_MS)
     throw new ClusterRefused(
       `the backup is not of a member of the last ${AWAY_DAYS_MAX} days, and may have rows whose deletion the ring has forgotten: ${INSTEAD}`,
@@ -81,7 +87,11 @@ async function refuseStale(at: number, others: readonly PlannedNode[], { hosts, 
 }
 
 /** As the others know it. @throws ClusterRefused when none says. */
-async function hostIdOf(node: PlannedNode, others: readonly PlannedNode[], { hosts }: NodeWorkParts): Promise<string> {
+async function hostIdOf(
+  node: PlannedNode,
+  others: readonly PlannedNode[],
+  { hosts }: OperationContext,
+): Promise<string> {
   const views = await Promise.all(others.map((other) => hosts.ask(other, 'status')));
   const [hostId] = views.flatMap(({ hostIds }) => hostIds?.[node.address] ?? []);
   if (hostId !== undefined) return hostId;

@@ -6,15 +6,19 @@ import { CommandUnknown, type RingHosts } from '../../../app/operator/cluster/ri
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import { explain } from '../../../app/operator/explain.ts';
 import type { Backup } from '../../cluster/target.ts';
-import { MACHINE_MS_MAX, type StepParts, takeStep } from '../steps.ts';
+import { STEPS } from '../step-names.ts';
+import { MACHINE_MS_MAX, type StepContext, takeStep } from '../steps.ts';
 
 export type RestoreState = NodeAnswer<'restore-look'>;
 
 /** Raises the machine of a node that has none. @throws ClusterRefused for a release that would start on a backup unasked. */
-export async function reachMachine(node: PlannedNode, { hosts, clock, onProgress }: StepParts): Promise<RestoreState> {
-  const step = `a look at the volume of ${node.name}`;
-  const onWaiting = (detail: string) => onProgress({ step, state: 'waiting', detail });
-  await gate({ what: step, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
+export async function reachMachine(
+  node: PlannedNode,
+  { hosts, clock, onProgress }: StepContext,
+): Promise<RestoreState> {
+  const step = STEPS.inspectVolume(node.name);
+  const onWaiting = (detail: string) => onProgress({ ...step, state: 'waiting', detail });
+  await gate({ what: step.title, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
     await hosts.ask(node, 'restore-look').catch(async (error: unknown) => {
       if (error instanceof CommandUnknown)
         throw new ClusterRefused(
@@ -35,10 +39,10 @@ interface WantedVolume {
 }
 
 /** Creates the nodes' next volumes without stopping a node. @throws Error that names each volume that could not be created. */
-export async function prepareVolumes(wanted: readonly WantedVolume[], parts: StepParts): Promise<void> {
-  const { hosts } = parts;
+export async function prepareVolumes(wanted: readonly WantedVolume[], context: StepContext): Promise<void> {
+  const { hosts } = context;
   if (hosts.prepareVolume === undefined || wanted.length === 0) return;
-  await takeStep(`create volumes for ${wanted.map(({ node }) => node.name).join(', ')}`, parts, async () => {
+  await takeStep(STEPS.createVolumes(wanted.map(({ node }) => node.name).join(', ')), context, async () => {
     const results = await Promise.allSettled(wanted.map(({ node, backup }) => hosts.prepareVolume?.(node, backup?.id)));
     const errors = results.flatMap((result) => (result.status === 'rejected' ? [explain(result.reason)] : []));
     if (errors.length > 0) throw new Error(errors.join('\n'));
@@ -46,20 +50,20 @@ export async function prepareVolumes(wanted: readonly WantedVolume[], parts: Ste
 }
 
 /** Resolves when the node's former Cassandra is gone, and its next one waits to be admitted. @param backup undefined: an empty volume. */
-export function giveVolume(node: PlannedNode, backup: Backup | undefined, parts: StepParts): Promise<void> {
-  const { hosts, clock } = parts;
-  const what = `${node.name} gets ${backup === undefined ? 'an empty volume' : `a volume of backup ${backup.id}`}`;
-  return takeStep(what, parts, async (onWaiting) => {
+export function giveVolume(node: PlannedNode, backup: Backup | undefined, context: StepContext): Promise<void> {
+  const { hosts, clock } = context;
+  const step = backup === undefined ? STEPS.attachEmpty(node.name) : STEPS.attachBackup(node.name, backup.id);
+  return takeStep(step, context, async (onWaiting) => {
     // The next machine may be of an older release than this one: that must show before it has a backup.
     if (!(await hosts.machine(node)).isCurrent) {
       await hosts.renew(node);
-      await gate({ what, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () =>
+      await gate({ what: step.title, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () =>
         (await hosts.machine(node)).isCurrent ? undefined : 'its former machine ends',
       );
-      await reachMachine(node, parts);
+      await reachMachine(node, context);
     }
     await hosts.newVolume(node, backup?.id);
-    await gate({ what, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
+    await gate({ what: step.title, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
       const isThere =
         backup === undefined
           ? (await hosts.admit(node)) === 'empty'

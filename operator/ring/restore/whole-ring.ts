@@ -4,13 +4,13 @@ import { AWAY_DAYS_MAX } from '../../../app/cassandra-node/configuration/volume.
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
 import { joinNode } from '../join-node.ts';
-import { awaitStep } from '../steps.ts';
+import { STEPS } from '../step-names.ts';
+import { awaitStep, type StepContext } from '../steps.ts';
 import { faultsOf, statusAtStart } from '../survey.ts';
-import type { RingParts } from '../work-on-ring.ts';
 import { type BackupSet, requireEnough } from './backup-sets.ts';
 import { giveVolume, isAt, prepareVolumes, type RestoreState, reachMachine } from './volumes.ts';
 
-export interface RestoreParts extends RingParts {
+export interface RestoreContext extends StepContext {
   /** Of the ring of before, while some region of it stands. `wasClosed`: another one has its backups already, and cannot be asked. */
   readonly close: (how: { readonly wasClosed: boolean }) => Promise<void>;
   /** Of the restored ring, when all its nodes are there. */
@@ -21,41 +21,42 @@ export interface RestoreParts extends RingParts {
  * Goes on after a stop, from what the volumes say.
  * @throws ClusterRefused for nodes that cannot be restored; GateClosed after a timeout.
  */
-export async function restoreRing(set: Pick<BackupSet, 'at' | 'backups'>, parts: RestoreParts): Promise<void> {
-  const { plan, hosts, onProgress } = parts;
-  await giveVolumes(set.backups, parts);
-  const restored = await keepMembers(set, parts);
+export async function restoreRing(set: Pick<BackupSet, 'at' | 'backups'>, context: RestoreContext): Promise<void> {
+  const { plan, hosts, onProgress } = context;
+  await giveVolumes(set.backups, context);
+  const restored = await keepMembers(set, context);
   await Promise.all(restored.map((node) => hosts.admit(node, 'restore-ring')));
-  await awaitStep('the restored nodes start, closed to services', parts, async () => {
+  await awaitStep(STEPS.startRestored, context, async () => {
     for (const node of restored)
       await statusAtStart(hosts, node).catch((cause: unknown) => Promise.reject(new Error(node.name, { cause })));
     return faultsOf(hosts, restored);
   });
-  const nodes = await membersOf(restored, parts);
+  const nodes = await membersOf(restored, context);
   const empty = nodes.filter((node) => !restored.includes(node));
   requireEnough(plan, { backedUp: restored.map(({ name }) => name), without: empty.map(({ name }) => name) });
   const together = [...restored];
   for (const node of empty) {
     together.push(node);
-    await joinNode(node, parts, { mode: 'replace', together, mayHaveJoined: true });
+    await joinNode(node, context, { mode: 'replace', together, mayHaveJoined: true });
   }
   const dataCentres = plan.dataCentres.filter(({ name }) => nodes.some(({ dataCentre }) => dataCentre === name));
-  await parts.open({ ...plan, dataCentres, nodes });
+  await context.open({ ...plan, dataCentres, nodes });
   await Promise.all(nodes.map((node) => hosts.ask(node, 'restore-end')));
   for (const { name } of plan.nodes.filter((node) => !nodes.includes(node)))
     onProgress({
       step: name,
+      title: name,
       state: 'warning',
       detail: 'it came after the backup: picl-idp ring add brings it in again',
     });
 }
 
-async function giveVolumes(backups: BackupSet['backups'], parts: RestoreParts): Promise<void> {
+async function giveVolumes(backups: BackupSet['backups'], context: RestoreContext): Promise<void> {
   const seen = await Promise.all(
-    parts.plan.nodes.map(async (node) => ({
+    context.plan.nodes.map(async (node) => ({
       node,
       backup: backups.get(node.name),
-      volume: await reachMachine(node, parts),
+      volume: await reachMachine(node, context),
     })),
   );
   const isElsewhere = seen.some(
@@ -64,7 +65,7 @@ async function giveVolumes(backups: BackupSet['backups'], parts: RestoreParts): 
   // The first node is admitted only when all have their volumes.
   const hasStarted = !isElsewhere && seen.some(({ volume }) => volume.stage === 'restore-ring');
   const regionsWith = (isSo: (volume: RestoreState) => boolean) =>
-    parts.plan.dataCentres.filter(
+    context.plan.dataCentres.filter(
       ({ name, holds, replicationFactor }) =>
         holds === 'everything' &&
         2 * seen.filter(({ node, volume }) => node.dataCentre === name && isSo(volume)).length > replicationFactor,
@@ -74,11 +75,11 @@ async function giveVolumes(backups: BackupSet['backups'], parts: RestoreParts): 
     hasStarted ? backup !== undefined && volume.backup !== backup.id : !isAt(volume, backup, 'waits'),
   );
   // First, so that the cluster keeps serving if any volume cannot be created.
-  await prepareVolumes(lacking, parts);
+  await prepareVolumes(lacking, context);
   // Else a run before has closed it, and nothing of it is left to ask.
   if (!hasStarted && (mayServe || !seen.some(({ volume }) => volume.stage === 'waits')))
-    await parts.close({ wasClosed: regionsWith(({ stage }) => stage === 'waits').length > 0 });
-  await Promise.all(lacking.map(({ node, backup }) => giveVolume(node, backup, parts)));
+    await context.close({ wasClosed: regionsWith(({ stage }) => stage === 'waits').length > 0 });
+  await Promise.all(lacking.map(({ node, backup }) => giveVolume(node, backup, context)));
 }
 
 /**
@@ -87,24 +88,24 @@ async function giveVolumes(backups: BackupSet['backups'], parts: RestoreParts): 
  */
 async function keepMembers(
   { at, backups }: Pick<BackupSet, 'at' | 'backups'>,
-  parts: RingParts,
+  context: StepContext,
 ): Promise<readonly PlannedNode[]> {
-  const nodes = parts.plan.nodes.filter(({ name }) => backups.has(name));
-  const times = await Promise.all(nodes.map(async (node) => (await parts.hosts.ask(node, 'restore-look')).memberAt));
+  const nodes = context.plan.nodes.filter(({ name }) => backups.has(name));
+  const times = await Promise.all(nodes.map(async (node) => (await context.hosts.ask(node, 'restore-look')).memberAt));
   const oldest = Math.max(1, Math.min(at, Math.max(...times)) - AWAY_DAYS_MAX * 86_400_000);
   const stale = nodes.filter((_, index) => (times[index] ?? 0) < oldest);
   await prepareVolumes(
     stale.map((node) => ({ node, backup: undefined })),
-    parts,
+    context,
   );
-  await Promise.all(stale.map((node) => giveVolume(node, undefined, parts)));
+  await Promise.all(stale.map((node) => giveVolume(node, undefined, context)));
   return nodes.filter((node) => !stale.includes(node));
 }
 
 /** The planned nodes that the ring had at the time of its backups. @throws ClusterRefused when it had others. */
 async function membersOf(
   restored: readonly PlannedNode[],
-  { plan, hosts }: RingParts,
+  { plan, hosts }: StepContext,
 ): Promise<readonly PlannedNode[]> {
   const statuses = await Promise.all(restored.map((node) => hosts.ask(node, 'status')));
   const members = new Set(statuses.flatMap((status) => status.members));

@@ -3,9 +3,10 @@
 import { type Clock, ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
 import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
+import type { ClusterLock } from '../lock.ts';
+import { wasInterruptedAt } from '../resume-state.ts';
 import { MACHINE_MS_MAX } from '../steps.ts';
 import { faultsOf, type NodeReport, statusAtStart, surveyRing } from '../survey.ts';
-import type { Turn } from '../turn.ts';
 import { nodesAskedFor, type RollWish, whyRestart } from './renewals.ts';
 
 export interface RollProgress {
@@ -17,13 +18,13 @@ export interface RollProgress {
   readonly seconds?: number;
 }
 
-export interface RollParts {
+export interface RollContext {
   readonly plan: RingPlan;
   readonly hosts: RingHosts;
   readonly clock: Clock;
   readonly wish: RollWish;
   /** Undefined while the ring cannot record turns. */
-  readonly turn: Turn | undefined;
+  readonly lock: ClusterLock | undefined;
   readonly onProgress: (progress: RollProgress) => void;
 }
 
@@ -34,19 +35,16 @@ const HINTS_MS_MAX = 60 * 60_000;
 /** Each node looks every ten seconds for whom it has hints, and closes the file that it writes before it sends it. */
 const HINTS_SEEN_MS = 21_000;
 
-/** How a turn records which node is away, for whoever goes on after a stop. */
-const WORK = 'ring roll: restarts ';
-
 /**
  * @returns names of the nodes that were restarted.
  * @throws ClusterRefused when another node is not well; GateClosed when one does not come back. It can be run again, and goes on.
  */
-export async function rollRing(parts: RollParts): Promise<readonly string[]> {
-  const { plan, hosts, wish, turn, onProgress } = parts;
-  await awaitLeft(parts);
+export async function rollRing(context: RollContext): Promise<readonly string[]> {
+  const { plan, hosts, wish, lock, onProgress } = context;
+  await awaitLeft(context);
   const restarted: string[] = [];
   for (const node of nodesAskedFor(plan, wish)) {
-    const reports = await settled(parts, node);
+    const reports = await settled(context, node);
     const own = reports.find((report) => report.node.name === node.name);
     const why = own && whyRestart(own, wish);
     // Nobody knows what a node needs that does not answer.
@@ -56,14 +54,14 @@ export async function rollRing(parts: RollParts): Promise<readonly string[]> {
       continue;
     }
     onProgress({ node: node.name, state: 'begun', detail: why });
-    await turn?.begin(`${WORK}${node.name}`);
-    const begunAt = parts.clock.now();
+    await lock?.record(`roll:restarting:${node.name}`);
+    const begunAt = context.clock.now();
     // Without a machine it only needs one.
     await (own.machine === undefined ? hosts.raise(node) : hosts.renew(node));
-    await back(parts, { node, formerId: own.machine?.id });
-    const seconds = Math.round((parts.clock.now() - begunAt) / 1000);
-    await caughtUp(parts, node);
-    await turn?.begin('');
+    await back(context, { node, formerId: own.machine?.id });
+    const seconds = Math.round((context.clock.now() - begunAt) / 1000);
+    await caughtUp(context, node);
+    await lock?.record('');
     onProgress({ node: node.name, state: 'done', seconds });
     restarted.push(node.name);
   }
@@ -71,14 +69,13 @@ export async function rollRing(parts: RollParts): Promise<readonly string[]> {
 }
 
 /** Waits for the node that a run before had restarted when it was stopped. */
-async function awaitLeft(parts: RollParts): Promise<void> {
-  const { plan, turn, wish } = parts;
-  const name = turn?.left?.startsWith(WORK) ? turn.left.slice(WORK.length) : undefined;
-  const node = plan.nodes.find((one) => one.name === name);
+async function awaitLeft(context: RollContext): Promise<void> {
+  const { plan, lock, wish } = context;
+  const node = plan.nodes.find(({ name }) => wasInterruptedAt(lock, `roll:restarting:${name}`));
   // Whoever names that node wants it restarted, not awaited.
   if (node === undefined || node.name === wish.node) return;
-  await back(parts, { node });
-  await caughtUp(parts, node);
+  await back(context, { node });
+  await caughtUp(context, node);
 }
 
 /**
@@ -86,7 +83,7 @@ async function awaitLeft(parts: RollParts): Promise<void> {
  * @returns what was seen of all.
  * @throws ClusterRefused that names those that are not.
  */
-async function settled({ plan, hosts, clock }: RollParts, except: PlannedNode): Promise<readonly NodeReport[]> {
+async function settled({ plan, hosts, clock }: RollContext, except: PlannedNode): Promise<readonly NodeReport[]> {
   const until = clock.now() + SETTLED_MS_MAX;
   for (;;) {
     const reports = await surveyRing(hosts, plan.nodes);
@@ -108,7 +105,7 @@ export function notWell(away: readonly NodeReport[], cause?: Error): ClusterRefu
 
 /** @param formerId the machine that must be gone. */
 async function back(
-  { plan, hosts, clock, onProgress }: RollParts,
+  { plan, hosts, clock, onProgress }: RollContext,
   { node, formerId }: { readonly node: PlannedNode; readonly formerId?: string | undefined },
 ): Promise<void> {
   const onWaiting = (detail: string) => onProgress({ node: node.name, state: 'waiting', detail });
@@ -123,7 +120,7 @@ async function back(
 }
 
 /** Waits until the others have sent a node what it missed. */
-async function caughtUp({ plan, hosts, clock, onProgress }: RollParts, node: PlannedNode): Promise<void> {
+async function caughtUp({ plan, hosts, clock, onProgress }: RollContext, node: PlannedNode): Promise<void> {
   const onWaiting = (detail: string) => onProgress({ node: node.name, state: 'waiting', detail });
   const seenAt = clock.now() + HINTS_SEEN_MS;
   await gate({ what: `writes that ${node.name} missed`, msMax: HINTS_MS_MAX, clock, onWaiting }, async () => {

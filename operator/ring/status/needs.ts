@@ -12,7 +12,7 @@ export interface Need {
 
 /** From here on a volume is to be made larger: compactions need room, and growing takes a day. */
 const GROW_AT_PERCENT = 70;
-/** Renewing takes minutes. It has to be somebody's turn, though, and holidays are short of people. */
+/** Renewing takes minutes. It has to be somebody's lock, though, and holidays are short of people. */
 const CERTIFICATE_DAYS_MIN = 60;
 /** Backups are daily, and one may take some hours. */
 export const BACKUP_HOURS_MAX = 36;

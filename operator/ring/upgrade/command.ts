@@ -1,18 +1,18 @@
 /** `picl-idp ring upgrade`: says the steps and where the way back ends, asks, and takes them. */
 
+import { type OperationOptions, runOperation, type Terminal } from '../operation.ts';
 import { MINUTES_EACH } from '../roll/command.ts';
 import { surveyRing } from '../survey.ts';
-import { type CommandParts, type WorkOptions, withTurn, workOnRing } from '../work-on-ring.ts';
 import { upgradeRing } from './upgrade.ts';
 
 /** @throws ClusterRefused when nothing was done; what `upgradeRing` throws. */
 export function upgradeAndPrint(
   environment: string | undefined,
-  options: WorkOptions,
-  terminal: CommandParts,
+  options: OperationOptions,
+  terminal: Terminal,
 ): Promise<void> {
-  return workOnRing(environment, { ...options, ...terminal }, async (parts) => {
-    const { plan, hosts, target } = parts;
+  return runOperation(environment, { ...options, ...terminal }, async (context) => {
+    const { plan, hosts, target } = context;
     const [reports, backups] = await Promise.all([surveyRing(hosts, plan.nodes), target.readBackups()]);
     const nodes = reports.map(({ node, machine, overview }) => ({
       name: node.name,
@@ -20,7 +20,7 @@ export function upgradeAndPrint(
       waits: machine?.isCurrent === false,
     }));
     const due = nodes.filter(({ waits }) => waits).length;
-    const away = reports.filter(({ fault }) => fault !== undefined).map(({ node }) => node);
+    const downNodes = reports.filter(({ fault }) => fault !== undefined).map(({ node }) => node);
     return {
       announcement: [
         `${plan.name}: ${due} of ${nodes.length} ring nodes get a newer machine: about ${due * MINUTES_EACH} minutes on AWS, and two more for each GiB of a node`,
@@ -34,9 +34,10 @@ export function upgradeAndPrint(
         'After that: the former images, and ring restore, which loses all that was written since the backup.',
         ...(backups.size === 0 ? ['THIS RING HAS NO BACKUPS.'] : []),
       ],
-      facts: { nodes },
-      run: () => withTurn(parts, away, (work) => upgradeRing(work, backups)),
-      outcome: 'all nodes and their files have one major version',
+      summary: () => ({ dryRun: options.dryRun, nodes }),
+      downNodes,
+      run: (context) => upgradeRing(context, backups),
+      outcome: () => 'all nodes and their files have one major version',
     };
   });
 }

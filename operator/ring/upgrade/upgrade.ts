@@ -4,22 +4,23 @@ import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import { servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
 import { majorsOf, requireOneMajor } from '../../cluster/one-major.ts';
 import type { Backups } from '../../cluster/target.ts';
+import type { OperationContext } from '../operation.ts';
 import { repairAll } from '../repair/steps.ts';
 import { requireWell } from '../require-well.ts';
 import { rewriteFiles } from '../rewrite-files.ts';
 import { rollText } from '../roll/command.ts';
 import { rollRing } from '../roll/roll.ts';
 import { BACKUP_HOURS_MAX } from '../status/needs.ts';
+import { STEPS } from '../step-names.ts';
 import { takeStep } from '../steps.ts';
 import { surveyRing } from '../survey.ts';
-import type { WorkParts } from '../work-on-ring.ts';
 
 /**
  * Goes on after a stop: machines say whether they are the newest, and files which version wrote them.
  * @throws ClusterRefused without fresh backups, while a node is not well, and when the images have two major versions.
  */
-export async function upgradeRing(parts: WorkParts, backups: Backups): Promise<void> {
-  const { plan, hosts, clock, turn } = parts;
+export async function upgradeRing(context: OperationContext, backups: Backups): Promise<void> {
+  const { plan, hosts, clock, lock } = context;
   const reports = await surveyRing(hosts, plan.nodes);
   const serving = reports.filter(({ node }) => servingRegions(plan).includes(node.dataCentre));
   const isMixed = (some: typeof reports) =>
@@ -27,16 +28,16 @@ export async function upgradeRing(parts: WorkParts, backups: Backups): Promise<v
   // Once a node that serves has the new version, the only way is on.
   if (!isMixed(serving) && reports.some(({ machine }) => machine?.isCurrent === false)) {
     requireBackups(backups, clock.now());
-    await requireWell(plan.nodes, parts, 'each node is away for a while');
+    await requireWell(plan.nodes, context, 'each node is away for a while');
     // Nothing is repaired while versions are mixed: from now on that may last for a week.
-    if (!isMixed(reports)) await repairAll(parts);
+    if (!isMixed(reports)) await repairAll(context);
   }
-  await takeStep('the nodes restart', parts, async (onWaiting) => {
-    await rollRing({ ...parts, wish: {}, onProgress: (progress) => onWaiting(rollText(progress)) });
+  await takeStep(STEPS.rollingRestart, context, async (onWaiting) => {
+    await rollRing({ ...context, wish: {}, onProgress: (progress) => onWaiting(rollText(progress)) });
   });
   await requireOneMajor(hosts, plan.nodes);
-  await turn?.begin('ring upgrade: files are rewritten');
-  for (const node of plan.nodes) await rewriteFiles(node, 'upgrade-files', parts);
+  await lock?.record('upgrade:sstables');
+  for (const node of plan.nodes) await rewriteFiles(node, 'upgrade-files', context);
 }
 
 function requireBackups(backups: Backups, now: number): void {

@@ -82,16 +82,16 @@ function ringWithout(absent: readonly string[], replicas: { claims: Replicas; ro
     decide: async () => [],
     close: async () => undefined,
   };
-  const parts = { plan: PLAN, hosts, session, clock: ring.clock, turn: undefined, onProgress: () => undefined };
-  return { did, parts };
+  const context = { plan: PLAN, hosts, session, clock: ring.clock, lock: undefined, onProgress: () => undefined };
+  return { did, context };
 }
 
 test('a newcomer in a region with accounts streams its share, and then the others delete it', async () => {
-  const { did, parts } = ringWithout(['ring-3'], {
+  const { did, context } = ringWithout(['ring-3'], {
     claims: { east: 3, west: 1, middle: 1 },
     rows: { east: 3, west: 1 },
   });
-  expect(await addNodes(parts)).toEqual(['ring-3']);
+  expect(await addNodes(context)).toEqual(['ring-3']);
   expect(did).toEqual([
     'ring-3 joins by bootstrap',
     ...['ring-1', 'ring-2', 'ring-4', 'ring-5'].map((name) => `${name} deletes what others have`),
@@ -99,11 +99,11 @@ test('a newcomer in a region with accounts streams its share, and then the other
 });
 
 test('a region that comes anew gets one replica after the other, each filled before the next', async () => {
-  const { did, parts } = ringWithout(['ring-1', 'ring-2', 'ring-3'], {
+  const { did, context } = ringWithout(['ring-1', 'ring-2', 'ring-3'], {
     claims: { west: 1, middle: 1 },
     rows: { west: 1 },
   });
-  await addNodes(parts);
+  await addNodes(context);
   const filled = ['ring-1 is filled', 'ring-2 is filled', 'ring-3 is filled'];
   expect(did.slice(0, -4)).toEqual([
     ...['ring-1 joins by rebuild', 'ring-2 joins by rebuild', 'ring-3 joins by rebuild'],
@@ -113,26 +113,26 @@ test('a region that comes anew gets one replica after the other, each filled bef
 });
 
 test('a witness has no replicas before it leaves', async () => {
-  const { did, parts } = ringWithout([], { claims: { east: 3, west: 1, middle: 1 }, rows: { east: 3, west: 1 } });
+  const { did, context } = ringWithout([], { claims: { east: 3, west: 1, middle: 1 }, rows: { east: 3, west: 1 } });
   const [witness] = PLAN.nodes.slice(-1);
   if (witness === undefined) throw new RangeError('the plan has no witness');
-  await removeNode({ ...parts, node: witness });
+  await removeNode(witness, context);
   expect(did).toEqual(['claims in {east:3,west:1}', 'ring-5 leaves', 'ring-5 ends']);
 });
 
 test('the only node of a rack stays', async () => {
-  const { did, parts } = ringWithout([], { claims: {}, rows: {} });
+  const { did, context } = ringWithout([], { claims: {}, rows: {} });
   const [, only] = PLAN.nodes;
   if (only === undefined) throw new RangeError('the plan has no second node');
-  await expect(removeNode({ ...parts, node: only })).rejects.toThrow(
+  await expect(removeNode(only, context)).rejects.toThrow(
     'ring-2 is the only node of b, where each row of east has a replica: add another one there before',
   );
   expect(did).toEqual([]);
 });
 
 test('a replica that a stopped run has added is filled before the next one comes', async () => {
-  const { did, parts } = ringWithout([], { claims: { west: 1, middle: 1, east: 2 }, rows: { west: 1, east: 2 } });
-  await addNodes(parts);
+  const { did, context } = ringWithout([], { claims: { west: 1, middle: 1, east: 2 }, rows: { west: 1, east: 2 } });
+  await addNodes(context);
   expect(did.slice(0, 3)).toEqual(['ring-1 is filled', 'ring-2 is filled', 'ring-3 is filled']);
   expect(did).toContain('claims in {west:1,middle:1,east:3}');
 });
@@ -141,8 +141,8 @@ test.each([
   [false, 'west is not fenced'],
   [true, 'west is not lost, the others see ring-4'],
 ])('a region that runs is not given up (fenced: %s)', async (fenced, why) => {
-  const { did, parts } = ringWithout([], { claims: {}, rows: {} });
-  const session = { ...parts.session, read: async () => [{ region: 'west', fenced, at: 1 }] };
-  await expect(removeRegion('west', { ...parts, session })).rejects.toThrow(why);
+  const { did, context } = ringWithout([], { claims: {}, rows: {} });
+  const session = { ...context.session, read: async () => [{ region: 'west', fenced, at: 1 }] };
+  await expect(removeRegion('west', { ...context, session })).rejects.toThrow(why);
   expect(did).toEqual([]);
 });

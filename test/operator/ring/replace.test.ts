@@ -3,7 +3,7 @@
 import { expect, test } from '@jest/globals';
 import type { Admission } from '../../../app/cassandra-node/configuration/admit.ts';
 import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
-import { type ReplaceParts, replaceNode } from '../../../operator/ring/replace/replace.ts';
+import { type ReplaceContext, replaceNode } from '../../../operator/ring/replace/replace.ts';
 import { hostsThatAnswer } from '../support/ring-hosts.ts';
 import { PLAN, simulateRing } from './simulated-ring.ts';
 
@@ -57,12 +57,16 @@ async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
     ),
   };
   const recorded: string[] = [];
-  const turn = { left, begin: async (work: string) => void recorded.push(work), end: async () => undefined };
-  const parts: ReplaceParts = {
-    ...{ plan: PLAN, node: NODE, newVolume, hosts, turn, clock: ring.clock },
+  const lock = {
+    previousState: left,
+    record: async (work: string) => void recorded.push(work),
+    release: async () => undefined,
+  };
+  const context: ReplaceContext = {
+    ...{ plan: PLAN, node: NODE, newVolume, hosts, lock, clock: ring.clock },
     ...{ session: { read: async () => [] }, onProgress: () => undefined },
   };
-  const ended = await replaceNode(parts).then(
+  const ended = await replaceNode(context).then(
     () => 'done',
     (error: Error) => error.message,
   );
@@ -76,19 +80,17 @@ test('the others compare their rows first; what was written while it streamed co
       ...['admit as replace', 'repair own of ring-2'],
     ],
     ended: 'done',
-    recorded: [
-      'ring replace ring-2: others compare their rows',
-      'ring replace ring-2: takes its rows',
-      'ring replace ring-2: misses what was written meanwhile',
-      '',
-    ],
+    recorded: ['replace:pre-repair:ring-2', 'replace:streaming:ring-2', 'replace:post-repair:ring-2', ''],
   });
 });
 
-test('a run that was stopped while the node streamed is gone on with, though the node has joined since', async () => {
-  const { did, ended } = await replace({ volume: 'has-rows', left: 'ring replace ring-2: takes its rows' });
-  expect({ did, ended }).toEqual({ did: ['repair own of ring-2'], ended: 'done' });
-});
+test.each(['replace:streaming:ring-2', 'ring replace ring-2: takes its rows'])(
+  'resumes from "%s" even if the node has joined since',
+  async (left) => {
+    const { did, ended } = await replace({ volume: 'has-rows', left });
+    expect({ did, ended }).toEqual({ did: ['repair own of ring-2'], ended: 'done' });
+  },
+);
 
 test.each([
   ['empty', false, 'repair own of ring-1 without it'],
@@ -99,7 +101,7 @@ test.each([
     const { did, ended } = await replace({
       volume,
       newVolume,
-      left: 'ring replace ring-2: misses what was written meanwhile',
+      left: 'replace:post-repair:ring-2',
     });
     expect({ first: did[0], last: did.slice(-2), ended }).toEqual({
       first,

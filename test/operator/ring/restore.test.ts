@@ -4,11 +4,11 @@ import { expect, test } from '@jest/globals';
 import { CommandUnknown, type RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import { MIGRATIONS } from '../../../app/storage/cassandra/migrations/list.ts';
+import type { OperationContext } from '../../../operator/ring/operation.ts';
 import { CREDENTIAL_TABLES } from '../../../operator/ring/restore/closed-ring.ts';
 import { restoreNode } from '../../../operator/ring/restore/one-node.ts';
 import { type RestoreState, refuseHalfRestored } from '../../../operator/ring/restore/volumes.ts';
 import { restoreRing } from '../../../operator/ring/restore/whole-ring.ts';
-import type { NodeWorkParts } from '../../../operator/ring/work-on-ring.ts';
 import { hostsThatAnswer } from '../support/ring-hosts.ts';
 import { PLAN, simulateRing } from './simulated-ring.ts';
 
@@ -61,7 +61,7 @@ function simulateVolumes({ members = PLAN.nodes.map(({ address }) => address) } 
     },
   );
   const warnings: string[] = [];
-  const parts = {
+  const context = {
     plan: PLAN,
     hosts,
     clock: ring.clock,
@@ -73,13 +73,13 @@ function simulateVolumes({ members = PLAN.nodes.map(({ address }) => address) } 
     return restoreRing(
       { at: 20 * DAY_MS, backups },
       {
-        ...parts,
+        ...context,
         close: async ({ wasClosed }) => does(wasClosed ? 'close what is left' : 'close'),
         open: async ({ nodes }) => does(`open ${nodes.length}`),
       },
     );
   };
-  return { did, warnings, volumes, parts, restore };
+  return { did, warnings, volumes, context, restore };
 }
 
 const each = (what: string, count: number) => PLAN.nodes.slice(0, count).map(({ name }) => `${what} ${name}`);
@@ -119,8 +119,8 @@ test('a run that was stopped when one region had its backups does not need that 
 });
 
 test('every volume is created before the cluster is closed or a node is stopped', async () => {
-  const { did, parts, restore } = simulateVolumes();
-  parts.hosts.prepareVolume = async ({ name }, backup) => void did.push(`create ${name} from ${backup}`);
+  const { did, context, restore } = simulateVolumes();
+  context.hosts.prepareVolume = async ({ name }, backup) => void did.push(`create ${name} from ${backup}`);
   await restore('monday');
   expect(did).toEqual([
     ...each('create', 4).map((step) => `${step} from monday`),
@@ -130,8 +130,8 @@ test('every volume is created before the cluster is closed or a node is stopped'
 });
 
 test('if any volume cannot be created, the cluster keeps serving and each failure is reported', async () => {
-  const { did, parts, restore } = simulateVolumes();
-  parts.hosts.prepareVolume = async ({ name }) => {
+  const { did, context, restore } = simulateVolumes();
+  context.hosts.prepareVolume = async ({ name }) => {
     if (name === 'ring-2' || name === 'ring-5') throw new Error(`no volume for ${name}`);
   };
   await expect(restore('monday')).rejects.toThrow('no volume for ring-2\nno volume for ring-5');
@@ -139,10 +139,10 @@ test('if any volume cannot be created, the cluster keeps serving and each failur
 });
 
 test('nobody else opens a ring that is half restored', async () => {
-  const { parts, restore } = simulateVolumes();
-  await refuseHalfRestored(parts.hosts, PLAN.nodes);
+  const { context, restore } = simulateVolumes();
+  await refuseHalfRestored(context.hosts, PLAN.nodes);
   await expect(restore('monday', { deeds: WHOLE.indexOf('open 5') })).rejects.toThrow('stopped');
-  await expect(refuseHalfRestored(parts.hosts, PLAN.nodes)).rejects.toThrow('the ring is half restored');
+  await expect(refuseHalfRestored(context.hosts, PLAN.nodes)).rejects.toThrow('the ring is half restored');
 });
 
 test('a node that came after the backup stays out, and one that left since is asked for', async () => {
@@ -156,8 +156,8 @@ test('a node that came after the backup stays out, and one that left since is as
 });
 
 test('nodes of a release that would serve from a backup at once keep their volumes', async () => {
-  const { did, parts, restore } = simulateVolumes();
-  parts.hosts.ask = () => Promise.reject(new CommandUnknown('older'));
+  const { did, context, restore } = simulateVolumes();
+  context.hosts.ask = () => Promise.reject(new CommandUnknown('older'));
   await expect(restore('monday')).rejects.toThrow('would serve from a backup at once');
   expect(did).toEqual([]);
 });
@@ -166,31 +166,37 @@ test.each([
   [10, 'the backup is not of a member of the last 9 days'],
   [1, 'the whole ring was restored after this backup'],
 ])('one node does not go back by %i days to rows that the ring has given up', async (days, why) => {
-  const { did, parts, restore } = simulateVolumes();
+  const { did, context, restore } = simulateVolumes();
   await restore('monday');
-  const backup = { id: 'sunday', at: parts.clock.now() - days * DAY_MS };
-  await expect(restoreNode(backup, { ...parts, node: PLAN.nodes[1] } as unknown as NodeWorkParts)).rejects.toThrow(why);
+  const backup = { id: 'sunday', at: context.clock.now() - days * DAY_MS };
+  await expect(
+    restoreNode(PLAN.nodes[1] as PlannedNode, backup, context as unknown as OperationContext),
+  ).rejects.toThrow(why);
   expect(did).toEqual(WHOLE);
 });
 
 test('one node keeps its volume while the others cannot tell whose a backup is', async () => {
-  const { did, parts } = simulateVolumes();
-  const restoring = restoreNode({ id: 'sunday', at: 0 }, { ...parts, node: PLAN.nodes[1] } as unknown as NodeWorkParts);
+  const { did, context } = simulateVolumes();
+  const restoring = restoreNode(
+    PLAN.nodes[1] as PlannedNode,
+    { id: 'sunday', at: 0 },
+    context as unknown as OperationContext,
+  );
   await expect(restoring).rejects.toThrow('cannot tell whose a backup is');
   expect(did).toEqual([]);
 });
 
 test('a backup from before a node was removed and added again never meets the ring', async () => {
-  const { parts, volumes } = simulateVolumes();
+  const { context, volumes } = simulateVolumes();
   Object.assign(volumes[1] ?? {}, { backup: 'sunday', stage: 'restore-node' });
   const node = PLAN.nodes[1] as PlannedNode;
-  const { ask } = parts.hosts;
+  const { ask } = context.hosts;
   const hosts = hostsThatAnswer({
     status: async (asked) => ({ ...(await ask(asked, 'status')), hostIds: { [node.address]: 'its successor' } }),
     overview: (asked) => (asked === node ? Promise.reject(new Error('it is aside')) : ask(asked, 'overview')),
     'restore-look': (asked) => ask(asked, 'restore-look'),
   });
-  const restoring = restoreNode({ id: 'sunday', at: 0 }, { ...parts, hosts, node } as unknown as NodeWorkParts);
+  const restoring = restoreNode(node, { id: 'sunday', at: 0 }, { ...context, hosts } as unknown as OperationContext);
   await expect(restoring).rejects.toThrow('the backup is of a node that has left the ring since');
 });
 

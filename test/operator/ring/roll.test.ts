@@ -2,17 +2,17 @@
 
 import { expect, test } from '@jest/globals';
 import { CommandUnknown, type RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
+import type { ClusterLock } from '../../../operator/ring/lock.ts';
 import type { RollWish } from '../../../operator/ring/roll/renewals.ts';
 import { type RollProgress, rollRing } from '../../../operator/ring/roll/roll.ts';
-import type { Turn } from '../../../operator/ring/turn.ts';
 import { AWAY_MS, PLAN, simulateRing } from './simulated-ring.ts';
 
 type Simulated = ReturnType<typeof simulateRing>;
 
-async function roll({ hosts, clock }: Simulated, wish: RollWish = {}, turn?: Turn) {
+async function roll({ hosts, clock }: Simulated, wish: RollWish = {}, lock?: ClusterLock) {
   const progress: RollProgress[] = [];
   const onProgress = (one: RollProgress) => progress.push(one);
-  const restarted = await rollRing({ plan: PLAN, hosts, clock, wish, turn, onProgress });
+  const restarted = await rollRing({ plan: PLAN, hosts, clock, wish, lock, onProgress });
   return { restarted, progress };
 }
 
@@ -22,7 +22,7 @@ function turnAfter(left: string | undefined) {
   const begin = async (work: string) => {
     begun.push(work);
   };
-  return { left, begin, end: async () => undefined, begun };
+  return { previousState: left, record: begin, release: async () => undefined, begun };
 }
 
 test('nodes with an older template or settings that wait are restarted, the witness first, and no other', async () => {
@@ -64,9 +64,9 @@ test('a run that was stopped goes on with those that started before the first on
     },
   };
   await expect(roll({ ...ring, hosts }, wish)).rejects.toThrow('the run ends here');
-  const turn = turnAfter('ring roll: restarts ring-1');
-  expect((await roll(ring, wish, turn)).restarted).toEqual(['ring-3', 'ring-2', 'ring-4']);
-  expect(turn.begun.slice(0, 2)).toEqual(['ring roll: restarts ring-3', '']);
+  const lock = turnAfter('roll:restarting:ring-1');
+  expect((await roll(ring, wish, lock)).restarted).toEqual(['ring-3', 'ring-2', 'ring-4']);
+  expect(lock.begun.slice(0, 2)).toEqual(['roll:restarting:ring-3', '']);
   expect(ring.awayMax()).toBe(1);
 });
 
@@ -83,7 +83,7 @@ test('the one that is away may be restarted itself', async () => {
   const ring = simulateRing();
   ring.stateOf({ name: 'ring-3' }).awayUntil = Number.POSITIVE_INFINITY;
   const wish = { node: 'ring-3', startedBefore: ring.clock.now() };
-  expect((await roll(ring, wish, turnAfter('ring roll: restarts ring-3'))).restarted).toEqual(['ring-3']);
+  expect((await roll(ring, wish, turnAfter('roll:restarting:ring-3'))).restarted).toEqual(['ring-3']);
 });
 
 test('nodes of an older release, which tell their status alone, are restarted all the same', async () => {
@@ -123,8 +123,8 @@ test('a node that does not say what it needs is not passed over', async () => {
   const ring = simulateRing();
   const hosts = { ...ring.hosts, machine: () => Promise.reject(new Error('Rate exceeded')) };
   const plan = { ...PLAN, nodes: PLAN.nodes.slice(0, 1) };
-  const parts = { plan, hosts, clock: ring.clock, wish: {}, turn: undefined, onProgress: () => undefined };
-  await expect(rollRing(parts)).rejects.toThrow('ring-1: Rate exceeded');
+  const context = { plan, hosts, clock: ring.clock, wish: {}, lock: undefined, onProgress: () => undefined };
+  await expect(rollRing(context)).rejects.toThrow('ring-1: Rate exceeded');
 });
 
 test('a node that nobody planned is refused', async () => {

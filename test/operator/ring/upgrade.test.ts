@@ -3,8 +3,8 @@
 import { expect, test } from '@jest/globals';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import { refuseMixedMajors } from '../../../operator/cluster/one-major.ts';
+import type { OperationContext } from '../../../operator/ring/operation.ts';
 import { upgradeRing } from '../../../operator/ring/upgrade/upgrade.ts';
-import type { WorkParts } from '../../../operator/ring/work-on-ring.ts';
 import { hostsThatAnswer } from '../support/ring-hosts.ts';
 import { PLAN, simulateRing } from './simulated-ring.ts';
 
@@ -33,9 +33,9 @@ async function upgrade({ done = '', forgotten = '', backupHours = 1 }) {
     },
     { machine: ring.hosts.machine, renew: ring.hosts.renew },
   );
-  const parts = { plan: PLAN, hosts, clock: ring.clock, onProgress: () => undefined } as unknown as WorkParts;
+  const context = { plan: PLAN, hosts, clock: ring.clock, onProgress: () => undefined } as unknown as OperationContext;
   const backups = new Map([['ring-1', [{ id: 'one', at: ring.clock.now() - backupHours * 3_600_000 }]]]);
-  await upgradeRing(parts, backups).catch(({ message }: Error) => did.push(message));
+  await upgradeRing(context, backups).catch(({ message }: Error) => did.push(message));
   return did;
 }
 

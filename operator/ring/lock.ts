@@ -2,23 +2,22 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../app/operator/cluster/gate.ts';
-import type { RingLogin } from '../../app/operator/cluster/logins.ts';
-import { openRingSession, type RingSession } from '../../app/operator/cluster/ring-session.ts';
+import type { RingSession } from '../../app/operator/cluster/ring-session.ts';
 import { awaitAgreement, SchemaDisagreement } from '../../app/storage/cassandra/schema-agreement.ts';
 import { isDecided, watchSigns } from '../../app/storage/cassandra/signs-of-life.ts';
 import { StoreUnavailable } from '../../app/storage/errors.ts';
-import type { RingTarget } from '../cluster/target.ts';
+import type { ResumeState } from './resume-state.ts';
 
-export interface Turn {
+export interface ClusterLock {
   /** What a run before had begun and not ended when it was stopped; undefined when it ended well. */
-  readonly left: string | undefined;
+  readonly previousState: string | undefined;
   /** Records what is begun now, for whoever waits or goes on after a stop. @throws TurnLost; StoreUnavailable */
-  begin(work: string): Promise<void>;
+  record(state: ResumeState): Promise<void>;
   /** Gives the turn back. @param isDone whether nothing is left half done; else the next one is told of it. */
-  end(isDone: boolean): Promise<void>;
+  release(isDone: boolean): Promise<void>;
 }
 
-export interface TurnParts {
+export interface LockOptions {
   /** Opens a connection for a few statements: one that is kept would end with the ring node that it is to. */
   readonly open: () => Promise<RingSession>;
   /** Addresses of all ring nodes. */
@@ -73,13 +72,13 @@ interface TurnRow {
  * @returns undefined when the ring has no place yet to record turns, and cannot make one while its nodes disagree about the schema.
  * @throws StoreUnavailable
  */
-export async function takeTurn(parts: TurnParts): Promise<Turn | undefined> {
-  if (!(await withSession(parts, (session) => hasTable(session, parts)))) return undefined;
-  return holdTurn(await awaitTurn(parts), parts);
+export async function acquireLock(options: LockOptions): Promise<ClusterLock | undefined> {
+  if (!(await withSession(options, (session) => hasTable(session, options)))) return undefined;
+  return holdTurn(await awaitTurn(options), options);
 }
 
 async function withSession<Result>(
-  { open }: Pick<TurnParts, 'open'>,
+  { open }: Pick<LockOptions, 'open'>,
   use: (session: RingSession) => Promise<Result>,
 ): Promise<Result> {
   const session = await open();
@@ -92,16 +91,16 @@ async function withSession<Result>(
 
 interface Taken {
   readonly row: TurnRow;
-  readonly left: string | undefined;
+  readonly previousState: string | undefined;
 }
 
-async function awaitTurn(parts: TurnParts): Promise<Taken> {
-  const { clock, silentMsMax = SILENT_MS_MAX } = parts;
-  const attempt = createAttempt(parts, silentMsMax);
+async function awaitTurn(options: LockOptions): Promise<Taken> {
+  const { clock, silentMsMax = SILENT_MS_MAX } = options;
+  const attempt = createAttempt(options, silentMsMax);
   let patientUntil = clock.now() + NEW_TABLE_MS_MAX;
   for (;;) {
     try {
-      const taken = await withSession(parts, attempt);
+      const taken = await withSession(options, attempt);
       if (taken !== undefined) return taken;
       // Whoever has the turn restarts the node that was asked, or one that the answer needs.
       patientUntil = clock.now() + silentMsMax;
@@ -113,30 +112,30 @@ async function awaitTurn(parts: TurnParts): Promise<Taken> {
 }
 
 /** @returns a function that tries once; its answer is undefined while somebody else has the turn. */
-function createAttempt({ clock, runner, onWaiting }: TurnParts, silentMsMax: number) {
+function createAttempt({ clock, runner, onWaiting }: LockOptions, silentMsMax: number) {
   const owner = randomUUID();
   const watch = watchSigns(clock.now);
-  let left: string | undefined;
+  let previousState: string | undefined;
   return async (session: RingSession): Promise<Taken | undefined> => {
     const seen = await readTurn(session);
     // Of a statement whose outcome was not known.
-    if (seen?.owner === owner) return { row: seen, left };
+    if (seen?.owner === owner) return { row: seen, previousState };
     const { isNew, silentMs } = watch(seen);
     const own = { owner, runner, at: Math.max(clock.now(), (seen?.at ?? 0) + 1) };
     if (seen === undefined) await isDecided(session, insertion({ ...own, work: '' }));
     else if (silentMs >= silentMsMax) {
-      left = seen.work || undefined;
+      previousState = seen.work || undefined;
       await isDecided(session, takeOver({ ...own, work: seen.work }, seen));
     } else {
       if (isNew) onWaiting([`${seen.runner} works on it`, seen.work].filter((text) => text !== '').join(': '));
       return undefined;
     }
     const row = await readTurn(session);
-    return row?.owner === owner ? { row, left } : undefined;
+    return row?.owner === owner ? { row, previousState } : undefined;
   };
 }
 
-function holdTurn({ row: taken, left }: Taken, { open, clock }: TurnParts): Turn {
+function holdTurn({ row: taken, previousState }: Taken, { open, clock }: LockOptions): ClusterLock {
   let row = taken;
   // What another command left half done outlasts work that records nothing, such as a repair.
   let hasBegun = false;
@@ -160,31 +159,16 @@ function holdTurn({ row: taken, left }: Taken, { open, clock }: TurnParts): Turn
     inOrder(() => change({ work: row.work, at: clock.now() })).catch(() => undefined);
   }, SIGN_EVERY_MS).unref();
   return {
-    left,
-    begin: (work) => {
+    previousState,
+    record: (work) => {
       hasBegun = true;
       return inOrder(() => untilAnswered(() => change({ work, at: clock.now() }), clock));
     },
-    end: (isDone) => {
+    release: (isDone) => {
       clearInterval(timer);
       return inOrder(() => change({ work: isDone && hasBegun ? '' : row.work, at: 0 }));
     },
   };
-}
-
-/** Opens a session with the first that answers, of where operators reach a ring. @throws StoreUnavailable of the last one */
-export async function openAny(
-  { contact, otherContacts }: Pick<RingTarget, 'contact' | 'otherContacts'>,
-  login: RingLogin,
-): Promise<RingSession> {
-  for (const one of [contact, ...otherContacts].slice(0, -1)) {
-    try {
-      return await openRingSession(one, login);
-    } catch (error) {
-      if (!(error instanceof StoreUnavailable)) throw error;
-    }
-  }
-  return openRingSession(otherContacts.at(-1) ?? contact, login);
 }
 
 /** Tries again while no ring node answers: the one that does is perhaps just back. */
@@ -201,7 +185,7 @@ async function untilAnswered(deed: () => Promise<void>, clock: Clock): Promise<v
 }
 
 /** Makes the table unless it is there. @returns false when the ring cannot make it now. */
-async function hasTable(session: RingSession, { nodes, away = [], clock }: TurnParts): Promise<boolean> {
+async function hasTable(session: RingSession, { nodes, away = [], clock }: LockOptions): Promise<boolean> {
   const found = await session.read(
     "SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'picl_claims' AND table_name = 'operator_turns'",
   );

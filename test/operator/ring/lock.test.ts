@@ -3,7 +3,7 @@
 import { expect, test } from '@jest/globals';
 import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
-import { type TurnParts, takeTurn } from '../../../operator/ring/turn.ts';
+import { acquireLock, type LockOptions } from '../../../operator/ring/lock.ts';
 
 type Row = Record<string, unknown>;
 
@@ -36,7 +36,7 @@ function simulateTurns({ hasTable = true, agrees = true } = {}) {
   };
   const change = async (cql: string) => void made.push(cql);
   const session = { read, decide, change, close: async () => undefined } as unknown as RingSession;
-  const parts = (runner: string, more: Partial<TurnParts> = {}): TurnParts => ({
+  const options = (runner: string, more: Partial<LockOptions> = {}): LockOptions => ({
     open: async () => session,
     nodes: ['10.0.0.1', '10.0.0.2'],
     runner,
@@ -49,60 +49,60 @@ function simulateTurns({ hasTable = true, agrees = true } = {}) {
     onWaiting: () => undefined,
     ...more,
   });
-  return { parts, session, made, now: () => now };
+  return { options, session, made, now: () => now };
 }
 
 test('the second waits until the first has ended, and is told for whom', async () => {
-  const { parts } = simulateTurns();
-  const first = await takeTurn(parts('one'));
-  await first?.begin('ring roll: restarts ring-3');
+  const { options } = simulateTurns();
+  const first = await acquireLock(options('one'));
+  await first?.record('roll:restarting:ring-3');
   const waits: string[] = [];
   const onWaiting = (reason: string) => {
     waits.push(reason);
-    void first?.end(true);
+    void first?.release(true);
   };
-  const second = await takeTurn(parts('other', { onWaiting }));
-  expect(waits).toEqual(['one works on it: ring roll: restarts ring-3']);
-  expect(second?.left).toBeUndefined();
-  await second?.end(true);
+  const second = await acquireLock(options('other', { onWaiting }));
+  expect(waits).toEqual(['one works on it: roll:restarting:ring-3']);
+  expect(second?.previousState).toBeUndefined();
+  await second?.release(true);
 });
 
 test('who goes on after a stop is told what was begun', async () => {
-  const { parts } = simulateTurns();
-  const first = await takeTurn(parts('one'));
-  await first?.begin('ring roll: restarts ring-3');
-  await first?.end(false);
-  const second = await takeTurn(parts('other'));
-  expect(second?.left).toBe('ring roll: restarts ring-3');
-  await second?.end(true);
+  const { options } = simulateTurns();
+  const first = await acquireLock(options('one'));
+  await first?.record('roll:restarting:ring-3');
+  await first?.release(false);
+  const second = await acquireLock(options('other'));
+  expect(second?.previousState).toBe('roll:restarting:ring-3');
+  await second?.release(true);
 });
 
 test('who gives no sign of life is replaced after three minutes, and told so when it comes back', async () => {
-  const { parts, now } = simulateTurns();
-  const first = await takeTurn(parts('one'));
+  const { options, now } = simulateTurns();
+  const first = await acquireLock(options('one'));
   const from = now();
-  const second = await takeTurn(parts('other'));
+  const second = await acquireLock(options('other'));
   expect(now() - from).toBeGreaterThanOrEqual(180_000);
-  await expect(first?.begin('anything')).rejects.toThrow('other works on the ring now: run this again');
-  await first?.end(true).catch(() => undefined);
-  await second?.end(true);
+  await expect(first?.record('add:replicating')).rejects.toThrow('other works on the ring now: run this again');
+  await first?.release(true).catch(() => undefined);
+  await second?.release(true);
 });
 
 test('a ring node that does not know the new table yet is asked again', async () => {
-  const { parts, session } = simulateTurns();
+  const { options, session } = simulateTurns();
   let refusals = 2;
   const decide: RingSession['decide'] = async (cql, parameters) => {
     refusals -= 1;
     if (refusals >= 0) throw new StoreUnavailable('table operator_turns does not exist');
     return session.decide(cql, parameters);
   };
-  const turn = await takeTurn(parts('one', { open: async () => ({ ...session, decide }) }));
-  expect(turn).toBeDefined();
-  await turn?.end(true);
+  const lock = await acquireLock(options('one', { open: async () => ({ ...session, decide }) }));
+  expect(lock).toBeDefined();
+  await lock?.release(true);
 });
 
 test('a ring node that is just back may answer late', async () => {
-  const { parts, session } = simulateTurns();
+  const { options, session } = simulateTurns();
   let refusals = 0;
   const open = async () => {
     if (refusals > 0) {
@@ -111,49 +111,49 @@ test('a ring node that is just back may answer late', async () => {
     }
     return session;
   };
-  const turn = await takeTurn(parts('one', { open }));
+  const lock = await acquireLock(options('one', { open }));
   refusals = 3;
-  await turn?.begin('something');
+  await lock?.record('add:replicating');
   expect(refusals).toBe(0);
-  await turn?.end(true);
+  await lock?.release(true);
 });
 
 test('the first ever makes the table, unless nodes disagree about the schema', async () => {
   const fresh = simulateTurns({ hasTable: false });
-  await (await takeTurn(fresh.parts('one')))?.end(true);
+  await (await acquireLock(fresh.options('one')))?.release(true);
   expect(fresh.made).toEqual([expect.stringContaining('CREATE TABLE IF NOT EXISTS picl_claims.operator_turns')]);
   const mixed = simulateTurns({ hasTable: false, agrees: false });
-  expect(await takeTurn(mixed.parts('one'))).toBeUndefined();
+  expect(await acquireLock(mixed.options('one'))).toBeUndefined();
   expect(mixed.made).toEqual([]);
 });
 
 test('a table whose making timed out is asked for again', async () => {
-  const { parts, session, made } = simulateTurns({ hasTable: false });
+  const { options, session, made } = simulateTurns({ hasTable: false });
   const change = async (cql: string) => {
     await session.change(cql);
     if (made.length === 1) throw new StoreUnavailable('timeout at EACH_QUORUM', { outcomeUnknown: true });
   };
-  const turn = await takeTurn(parts('one', { open: async () => ({ ...session, change }) }));
-  expect(turn).toBeDefined();
+  const lock = await acquireLock(options('one', { open: async () => ({ ...session, change }) }));
+  expect(lock).toBeDefined();
   expect(made).toHaveLength(2);
-  await turn?.end(true);
+  await lock?.release(true);
 });
 
 test('a dead node, which keeps the schema that it had, holds up no first turn', async () => {
   const ring = simulateTurns({ hasTable: false, agrees: false });
   const before = ring.now();
-  const turn = await takeTurn(ring.parts('one', { away: ['10.0.0.2'] }));
-  expect({ hasTurn: turn !== undefined, waited: ring.now() - before }).toEqual({ hasTurn: true, waited: 0 });
-  await turn?.end(true);
+  const lock = await acquireLock(ring.options('one', { away: ['10.0.0.2'] }));
+  expect({ hasLock: lock !== undefined, waited: ring.now() - before }).toEqual({ hasLock: true, waited: 0 });
+  await lock?.release(true);
 });
 
 test('a repair between a stop and the next run does not hide what was left', async () => {
-  const { parts } = simulateTurns();
-  const stopped = await takeTurn(parts('one'));
-  await stopped?.begin('ring replace');
-  await stopped?.end(false);
-  await (await takeTurn(parts('repair')))?.end(true);
-  const next = await takeTurn(parts('two'));
-  expect(next?.left).toBe('ring replace');
-  await next?.end(true);
+  const { options } = simulateTurns();
+  const stopped = await acquireLock(options('one'));
+  await stopped?.record('replace:streaming:ring-2');
+  await stopped?.release(false);
+  await (await acquireLock(options('repair')))?.release(true);
+  const next = await acquireLock(options('two'));
+  expect(next?.previousState).toBe('replace:streaming:ring-2');
+  await next?.release(true);
 });

@@ -1,0 +1,37 @@
+/** The progress codes that `ring` commands store in the lock row, so that an interrupted command can resume. */
+
+import type { ClusterLock } from './lock.ts';
+
+/** `COMMAND:STAGE[:NODE[:BACKUP]]`, or empty if nothing is in progress. Later releases read these values. */
+export type ResumeState =
+  | ''
+  | `add:joining:${string}`
+  | 'add:replicating'
+  | `remove:leaving:${string}`
+  | `replace:${'pre-repair' | 'streaming' | 'post-repair'}:${string}`
+  | `restore:restoring:${string}`
+  | `restore:repaired:${string}:${string}`
+  | `roll:restarting:${string}`
+  | 'upgrade:sstables';
+
+/** Release 3c2abfa stored sentences. The first match applies. */
+const LEGACY_STATES: readonly (readonly [RegExp, ResumeState])[] = [
+  [/^ring add: replicas, and rows that others have now$/, 'add:replicating'],
+  [/^ring add: (.+)$/, 'add:joining:$1'],
+  [/^ring remove: (.+)$/, 'remove:leaving:$1'],
+  [/^ring replace (.+): others compare their rows$/, 'replace:pre-repair:$1'],
+  [/^ring replace (.+): takes its rows$/, 'replace:streaming:$1'],
+  [/^ring replace (.+): misses what was written meanwhile$/, 'replace:post-repair:$1'],
+  [/^ring restore (.+?) of (.+): is repaired$/, 'restore:repaired:$1:$2'],
+  [/^ring restore (.+)$/, 'restore:restoring:$1'],
+  [/^ring roll: restarts (.+)$/, 'roll:restarting:$1'],
+  [/^ring upgrade: files are rewritten$/, 'upgrade:sstables'],
+];
+
+/** Whether the previous holder of the lock was interrupted in the given state. */
+export function wasInterruptedAt(lock: Pick<ClusterLock, 'previousState'> | undefined, state: ResumeState): boolean {
+  const stored = lock?.previousState;
+  if (stored === undefined) return false;
+  const legacy = LEGACY_STATES.find(([pattern]) => pattern.test(stored));
+  return (legacy === undefined ? stored : stored.replace(...legacy)) === state;
+}
