@@ -1,4 +1,4 @@
-/** The program beside Cassandra on a ring node's machine: `cassandra-node COMMAND`. */
+/** Entry point of `cassandra-node COMMAND`, the sidecar on each Cassandra instance. */
 
 import { Command } from 'commander';
 import { AttachError } from '../machine/attach-error.ts';
@@ -22,7 +22,7 @@ const log = createLogger({ service: 'cassandra-node' });
 const parts = { environment: process.env, log, now: Date.now, print: (text: string) => console.log(text) };
 
 const program = new Command('cassandra-node')
-  .description('What runs beside Cassandra on its machines.')
+  .description('Configures, monitors and manages the Cassandra node on this host.')
   .showHelpAfterError('(cassandra-node --help lists the commands)')
   .addCommand(identityCommand(parts))
   .addCommand(keepRoutesCommand(parts))
@@ -32,13 +32,13 @@ const program = new Command('cassandra-node')
 for (const command of tableCommands(parts)) program.addCommand(command);
 await program.parseAsync().catch(fail);
 
-/** The command that a ring node's machine runs at boot, after its volume is mounted and before Cassandra starts. */
+/** Runs at boot, after the volume is mounted and before Cassandra starts. */
 function identityCommand(parts: IdentityParts): Command {
   return new Command('identity')
-    .description("Attaches the node's network interface and sets up its address. Does nothing that is already done.")
+    .description("Attaches the node's network interface and configures its address. Safe to run again.")
     .action(async () => {
       const config = readRingNodeConfig(parts.environment);
-      // Loaded only here, so that the other commands, one of which never ends, do not hold the EC2 client in memory.
+      // Import lazily, so that the long-running commands do not keep the EC2 client in memory.
       const { takeIdentity } = await import('./identity/identity.ts');
       await takeIdentity(config, parts);
     });
@@ -57,5 +57,5 @@ function fail(error: unknown): void {
   else if (error instanceof SecretUnavailable || error instanceof NodeSecretUnusable)
     log.error({ err: error.cause }, error.message);
   else if (error instanceof AttachError) log.error({ code: error.code }, error.message);
-  else log.fatal({ err: error }, 'ended by an error that nothing handles');
+  else log.fatal({ err: error }, 'unhandled error');
 }

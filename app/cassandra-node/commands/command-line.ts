@@ -1,4 +1,4 @@
-/** The table's commands on a ring node's machine: `cassandra-node NAME`, with JSON for an answer. */
+/** Exposes each node command as `cassandra-node NAME`, which prints its result as JSON. */
 
 import { Command, InvalidArgumentError } from 'commander';
 import type { Environment } from '../../platform/config.ts';

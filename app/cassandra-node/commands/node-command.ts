@@ -1,16 +1,18 @@
-/** What a command of a ring node is: one question or deed, with JSON for its parameters and its answer. */
+/** Types for node commands: queries or actions on one Cassandra node, with JSON parameters and a JSON result. */
 
 import * as z from 'zod';
 import type { RingNodeConfig } from '../config.ts';
 import type { ManagementClient } from '../management/client.ts';
 
-/** The node that runs a command. Of a node of tests the command's caller is another process, and knows less. */
+/**
+ * The node that a command targets. For test clusters, the caller is another process and may lack the optional fields.
+ */
 export interface RunningNode {
   /** For example `ring-1`. */
   readonly name: string;
-  /** Where they are on the machine that runs the command. */
+  /** Paths on the host that runs the command. */
   readonly folders?: { readonly data: string; readonly configuration: string };
-  /** Its settings, which a server has. */
+  /** Present on deployed instances. */
   readonly config?: RingNodeConfig;
 }
 
@@ -19,32 +21,32 @@ export interface NodeParts extends RunningNode {
 }
 
 /**
- * Ends within 25 seconds, since operators wait for its answer. Longer work is begun by one command and looked at by another.
- * Its answer has at most 20,000 characters of JSON: Systems Manager cuts off what is longer.
+ * A command must finish within 25 seconds, because the operator CLI waits for it. Longer work is started by one command
+ * and polled by another. The result must fit in 20,000 characters of JSON, because SSM truncates longer output.
  */
 export interface NodeCommand<Parameters, Answer> {
   readonly description: string;
   /** A strict object. Commands without parameters take `NO_PARAMETERS`. */
   readonly parameters: z.ZodType<Parameters>;
-  /** Read leniently: nodes of another release may answer more. */
+  /** Schema of the result. It allows unknown fields, which a node of another release may return. */
   readonly answer: z.ZodType<Answer>;
-  /** How long each question to Cassandra may take. @default 2,000 */
+  /** Timeout of each JMX request. @default 2,000 */
   readonly questionMsMax?: number;
-  /** @throws ManagementError, as long as Cassandra does not answer. */
+  /** @throws ManagementError if Cassandra does not respond. */
   run(parts: NodeParts, parameters: Parameters): Promise<Answer>;
 }
 
 export const NO_PARAMETERS = z.strictObject({});
 
-/** Has the compiler infer the types of a command. */
+/** Identity function that lets the compiler infer a command's types. */
 export function nodeCommand<Parameters, Answer>(
   command: NodeCommand<Parameters, Answer>,
 ): NodeCommand<Parameters, Answer> {
   return command;
 }
 
-/** @throws Error for a node whose folders the caller does not know. */
+/** @throws Error if the caller did not supply the node's directories. */
 export function foldersOf({ folders }: RunningNode): NonNullable<RunningNode['folders']> {
-  if (folders === undefined) throw new Error('nobody said where its folders are');
+  if (folders === undefined) throw new Error("the node's data and configuration directories are unknown");
   return folders;
 }

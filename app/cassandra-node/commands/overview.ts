@@ -1,4 +1,6 @@
-/** What operators look at of a ring node: its status, and what will soon need somebody. */
+/**
+ * The `overview` node command: a node's status, hints, disk usage, certificate expiry, repairs and pending settings.
+ */
 
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -14,30 +16,30 @@ import { javaStart } from '../repair/questions.ts';
 import { readRecords, readRepairFigures, repairFigures } from '../repair/records.ts';
 import { foldersOf, NO_PARAMETERS, type NodeParts, nodeCommand } from './node-command.ts';
 
-/** Settings that are listed at most. */
+/** Maximum number of pending settings to report. */
 const SETTINGS_MAX = 20;
 
 const counts = z.record(z.string(), z.number()).readonly();
 
-/** A member is null when it is not known; `unknown` says why. */
+/** A field is null if it could not be read, and `unknown` then holds the reason. */
 const nodeOverview = z
   .object({
     status: nodeStatus.nullable(),
     /** When Cassandra started, in ms. */
     startedAt: z.number().nullable(),
-    /** Writes that wait here for other nodes: files by the nodes' host ids. */
+    /** Number of pending hint files, by the host ID of the target node. */
     hintFiles: counts.nullable(),
     storedHintBytes: z.number().nullable(),
-    /** Writes that other nodes have missed for good since Cassandra started here, by their addresses. */
+    /** Hints dropped since Cassandra started, by the address of the target node. */
     hintsNotKept: counts.nullable(),
-    /** Those that others had counted for this node when its last repair by hand began. Older releases do not say. */
+    /** The peers' dropped-hint counts for this node at the start of its last manual repair. Older releases omit it. */
     hintsMadeUp: counts.nullish(),
     volumeUsedPercent: z.number().nullable(),
-    /** Whole days until the first of the node's certificates ends. */
+    /** Full days until the first of the node's certificates expires. */
     certificateDays: z.number().nullable(),
-    /** When the node last repaired its share of the ring. */
+    /** When the node last repaired its primary ranges. */
     repairs: repairFigures.nullable(),
-    /** Settings that Cassandra takes at its next start, for example `cassandra.yaml: num_tokens`. */
+    /** Changed settings that need a restart, for example `cassandra.yaml: num_tokens`. */
     waitsForRestart: z.array(z.string()).readonly().nullable(),
     unknown: z.record(z.string(), z.string()).readonly(),
   })
@@ -45,7 +47,7 @@ const nodeOverview = z
 export type NodeOverview = z.infer<typeof nodeOverview>;
 
 export const overview = nodeCommand({
-  description: 'Prints, as JSON, the status and what will soon need an operator; also while Cassandra does not answer.',
+  description: "Prints the node's status and maintenance data as JSON. Works while Cassandra is down.",
   parameters: NO_PARAMETERS,
   answer: nodeOverview,
   run: readOverview,
@@ -86,7 +88,7 @@ async function readOverview(parts: NodeParts): Promise<NodeOverview> {
     known('volumeUsedPercent', async () => (await readUsage(below('data'))).usedPercent),
     known('certificateDays', async () => readCertificateDays(below('configuration'), Date.now())),
     known('repairs', async () => readRepairFigures(below('data'), Date.now())),
-    // Nodes of tests are configured by whoever starts them, each time.
+    // Test nodes get a fresh configuration at every start.
     known('waitsForRestart', async () => (config === undefined ? [] : settingsOf(await waitsForRestart(config)))),
   ]);
   return {

@@ -1,4 +1,4 @@
-/** How far a restore is on a ring node. The volumes say it, since there may be no ring that could. */
+/** Node commands for `ring restore`. Restore progress is stored on each volume, because the cluster may be down. */
 
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -18,16 +18,16 @@ const started = reads('org.apache.cassandra.db:type=StorageService', { Initializ
 
 export const RESTORE_COMMANDS = {
   'restore-look': nodeCommand({
-    description: 'Says which backup the volume was made of, and how far its restore is. Needs no Cassandra.',
+    description: "Prints the volume's source snapshot and its restore stage. Works while Cassandra is down.",
     parameters: NO_PARAMETERS,
     answer: z.object({
-      /** Null for a volume that began empty. */
+      /** The source snapshot, or null for a volume that was created empty. */
       backup: z.string().nullable(),
-      /** `waits` for its admission, then is in a mode; `none` before and after. */
+      /** `waits` until the node is admitted, then the join mode. `none` if no restore is in progress. */
       stage: z.enum(['no volume', 'none', 'waits', 'restore-node', 'restore-ring']),
-      /** When the node of the volume was last a member of its ring with all its rows, in ms; 0 for never. */
+      /** When the node was last a fully joined cluster member, in ms; 0 if never. */
       memberAt: z.number(),
-      /** When the last restore of the whole ring ended, in ms; 0 for never. */
+      /** When the last full-cluster restore finished, in ms; 0 if never. */
       ringRestoredAt: z.number(),
     }),
     run: async (node) => {
@@ -43,7 +43,7 @@ export const RESTORE_COMMANDS = {
     },
   }),
   'restore-meet': nodeCommand({
-    description: 'Has a restored node talk with the others, as soon as it tells them not to ask it.',
+    description: 'Lets a restored node trust its peers again, once Cassandra has initialized without joining.',
     parameters: NO_PARAMETERS,
     answer: z.object({ state: z.enum(['starting', 'done']) }),
     questionMsMax: RELOAD_MS_MAX,
@@ -55,7 +55,7 @@ export const RESTORE_COMMANDS = {
     },
   }),
   'restore-end': nodeCommand({
-    description: 'Notes that the restore of the whole ring has ended.',
+    description: 'Records that a full-cluster restore has finished.',
     parameters: NO_PARAMETERS,
     answer: z.object({}),
     run: async (node) => {

@@ -1,4 +1,4 @@
-/** What ring nodes do and say when asked: by `cassandra-node NAME` on their machines, and by operators from afar. */
+/** Registry of node commands. They run locally as `cassandra-node NAME`, or remotely from the operator CLI. */
 
 import type * as z from 'zod';
 import { readUsedCertificates, usedCertificates } from '../health/certificates.ts';
@@ -10,17 +10,17 @@ import { foldersOf, NO_PARAMETERS, type NodeCommand, nodeCommand, type RunningNo
 import { overview } from './overview.ts';
 import { RESTORE_COMMANDS } from './restore.ts';
 
-/** By their names, which are never given another meaning: operators ask nodes of older and newer releases. */
+/** Never change the meaning of a name: the operator CLI also calls nodes of older and newer releases. */
 export const NODE_COMMANDS = {
   status: nodeCommand({
-    description: 'Prints once, as JSON, how Cassandra sees itself and its ring. Exit code 1 while it does not answer.',
+    description: "Prints Cassandra's view of itself and the cluster as JSON. Exits with 1 if it does not respond.",
     parameters: NO_PARAMETERS,
     answer: nodeStatus,
     run: ({ management, name }) => readStatus(management, name),
   }),
   overview,
   certificates: nodeCommand({
-    description: 'Prints, as JSON, when the certificates that Cassandra uses end, and which authorities it trusts.',
+    description: "Prints the expiry of Cassandra's certificates and its trusted CAs as JSON.",
     parameters: NO_PARAMETERS,
     answer: usedCertificates,
     run: async (node) => readUsedCertificates(foldersOf(node).configuration),
@@ -35,19 +35,19 @@ type Table = typeof NODE_COMMANDS;
 export type NodeParameters<Name extends NodeCommandName> = z.infer<Table[Name]['parameters']>;
 export type NodeAnswer<Name extends NodeCommandName> = z.infer<Table[Name]['answer']>;
 
-/** Parameters that are not as the command takes them. The message names each. */
+/** A command's parameters are invalid. The message lists every error. */
 export class ParametersRefused extends Error {
   override readonly name = 'ParametersRefused';
 }
 
 /**
- * @param value nothing for a command without parameters.
- * @throws ParametersRefused that names each wrong member.
+ * @param value omit for a command without parameters.
+ * @throws ParametersRefused listing each invalid field.
  */
 export function readParameters<Name extends NodeCommandName>(name: Name, value: unknown = {}): NodeParameters<Name> {
   const read = NODE_COMMANDS[name].parameters.safeParse(value);
   if (read.success) return read.data as NodeParameters<Name>;
-  const faults = read.error.issues.map(({ path, message }) => `${path.join('.') || 'the whole'}: ${message}`);
+  const faults = read.error.issues.map(({ path, message }) => `${path.join('.') || '(root)'}: ${message}`);
   throw new ParametersRefused(`parameters of ${name}: ${faults.join('; ')}`);
 }
 

@@ -1,4 +1,4 @@
-/** `cassandra-node admit`: lets a node start on a volume without rows, or with those of a backup, and says how it joins its ring. */
+/** `cassandra-node admit`: allows Cassandra to start on an empty or restored volume, and sets its join mode. */
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -11,17 +11,17 @@ import { admitRestored, awaitsRestore } from './restored.ts';
 import { hasRows, markSeen, openVolume, type VolumeConfig } from './volume.ts';
 
 /**
- * - `empty`: its volume has no rows, and it waits until somebody says how it joins.
- * - `restored`: its volume was made of a backup, and it waits likewise.
- * - `admitted`: it waited, and starts now.
- * - `joining`: somebody said so before, and it has not joined yet.
- * - `has-rows`: its volume has rows, and it needs nobody's word. Nothing was changed.
+ * - `empty`: the volume has no data, and the node is waiting for a join mode.
+ * - `restored`: the volume was created from a snapshot, and the node is waiting for a join mode.
+ * - `admitted`: this call set the join mode, and Cassandra is starting.
+ * - `joining`: an earlier call set the join mode, and the node has not joined yet.
+ * - `has-rows`: the volume has data, so the node needs no admission. Nothing was changed.
  */
 export const admissionAnswer = z.object({ state: z.enum(['empty', 'restored', 'admitted', 'joining', 'has-rows']) });
 export type Admission = z.infer<typeof admissionAnswer>['state'];
 
 const run = promisify(execFile);
-/** Cassandra's unit. `restart`, since systemd takes no `start` while it waits to try again. */
+/** Uses `restart` because systemd ignores `start` while the unit is waiting for an automatic restart. */
 const START_CASSANDRA = ['restart', '--no-block', 'picl-idp-cassandra.service'];
 const START_MS_MAX = 10_000;
 
@@ -32,8 +32,10 @@ interface CommandParts {
 
 export function admitCommand({ environment, print }: CommandParts): Command {
   return new Command('admit')
-    .description('Lets this node start on an empty or restored volume, and says how it joins its ring. Prints JSON.')
-    .addArgument(new Argument('[mode]', 'how it joins; without it, nothing is changed').choices(JOIN_MODES))
+    .description('Allows this node to start on an empty or restored volume, and sets its join mode. Prints JSON.')
+    .addArgument(
+      new Argument('[mode]', 'the join mode; omit it to print the state without changing it').choices(JOIN_MODES),
+    )
     .action(async (mode: JoinMode | undefined) => {
       const startCassandra = () => run('systemctl', START_CASSANDRA, { timeout: START_MS_MAX });
       const state = await admitNode(readRingNodeConfig(environment), { mode, startCassandra });
@@ -42,9 +44,9 @@ export function admitCommand({ environment, print }: CommandParts): Command {
 }
 
 interface AdmitParts {
-  /** Undefined: only to look. */
+  /** If undefined, only reports the state. */
   readonly mode: JoinMode | undefined;
-  /** Starts Cassandra now, which had been refused and would be tried again only after half a minute. */
+  /** Starts Cassandra immediately. Otherwise systemd would retry the refused start after 30 seconds. */
   readonly startCassandra: () => Promise<unknown>;
 }
 
@@ -53,7 +55,7 @@ export async function admitNode(config: VolumeConfig, { mode, startCassandra }: 
   const folder = await openVolume(config);
   if (await awaitsRestore(folder)) {
     if (!isRestore(mode)) return 'restored';
-    // Whoever restores it has looked at the backup's age.
+    // `ring restore` has already checked the age of the backup.
     await markSeen(folder, Date.now());
     await admitRestored(folder, mode);
     await startCassandra();
@@ -61,7 +63,7 @@ export async function admitNode(config: VolumeConfig, { mode, startCassandra }: 
   }
   const said = await readJoinMode(folder);
   if (said !== undefined && (mode === undefined || mode === said)) return 'joining';
-  // What it has streamed already stays good, and so does the word by which it did.
+  // Data that was already streamed stays valid, so keep the join mode that it was streamed under.
   if (await hasRows(folder)) return said === undefined ? 'has-rows' : 'joining';
   if (mode === undefined || isRestore(mode)) return 'empty';
   await writeJoinMode(folder, mode);

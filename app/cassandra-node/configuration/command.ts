@@ -1,4 +1,7 @@
-/** `cassandra-node configuration`: writes Cassandra's configuration before it starts; shows and corrects it later, without a restart. */
+/**
+ * `cassandra-node configuration`: renders Cassandra's configuration before startup, and shows or corrects drift at
+ * runtime.
+ */
 
 import { Command } from 'commander';
 import type { Log } from '../../platform/log.ts';
@@ -23,7 +26,7 @@ import { isSecluded, secludedIfRestored } from './seclusion.ts';
 import { takeVolume } from './volume.ts';
 
 const HOUR_MS = 3_600_000;
-/** Exit code when something differs, as of `diff`. */
+/** Exit code when there are differences, as in `diff`. */
 const EXIT_DIFFERENT = 1;
 
 interface CommandParts {
@@ -34,30 +37,30 @@ interface CommandParts {
   readonly print: (text: string) => void;
 }
 
-/** What was found, and what `correct` did about it. */
+/** The result of a drift check. */
 interface Findings {
-  /** Files, and settings that Cassandra runs with, that are not as they should be. */
+  /** Files and runtime settings that differ from the expected configuration. */
   readonly differences: readonly Difference[];
-  /** Settings that Cassandra was started with, and whose files have changed since. */
+  /** Settings that changed since Cassandra started and need a restart. */
   readonly waitsForRestart: readonly Difference[];
-  /** Whether Cassandra answered which settings it runs with. */
+  /** `silent` if Cassandra did not report its runtime settings. */
   readonly cassandra: 'asked' | 'silent';
 }
 
 export function configurationCommand(parts: CommandParts): Command {
   const command = new Command('configuration').description(
-    "This ring node's configuration: one description of the node makes every file.",
+    "Manages Cassandra's configuration files, which are generated from this node's settings.",
   );
   command
     .command('render')
-    .description('Writes the configuration before Cassandra starts, or says why it must not start.')
-    .option('--claim-volume', 'the rows on a volume without a name are this node’s', false)
-    .option('--though-away', 'start although the node was away for longer than deletions are remembered', false)
+    .description('Writes the configuration before Cassandra starts. Fails if starting would be unsafe.')
+    .option('--claim-volume', 'confirm that the data on a volume without an identity file belongs to this node', false)
+    .option('--though-away', 'start even if the node was down for so long that deleted data may reappear', false)
     .action((options: RenderOptions) => render(parts, options));
   command
     .command('show')
-    .description('Lists what is not as it should be. Exit code 0 when there is nothing, 1 when there is something.')
-    .option('--json', 'answer for programs', false)
+    .description('Lists configuration drift. Exits with 0 if there is none, otherwise with 1.')
+    .option('--json', 'print JSON', false)
     .action(async ({ json }: { json: boolean }) => {
       const { findings } = await inspect(parts);
       parts.print(json ? JSON.stringify(findings, null, 2) : describeFindings(findings));
@@ -67,7 +70,7 @@ export function configurationCommand(parts: CommandParts): Command {
   command
     .command('correct')
     .description(
-      'Writes files that are not as they should be, applies to Cassandra what it can change while it runs, and lists what needs a restart.',
+      'Rewrites drifted files, applies runtime settings to Cassandra, and lists the settings that need a restart.',
     )
     .action(() => correct(parts));
   return command;
@@ -84,9 +87,9 @@ async function render({ environment, log, now }: CommandParts, options: RenderOp
   const files = await wantedFiles(config, { now: now(), joins });
   const awayMs = await takeVolume(config, { ...options, now: now() });
   if (awayMs > HINT_WINDOW_MS)
-    log.warn({ awayHours: Math.round(awayMs / HOUR_MS) }, 'away for longer than writes were kept: repair this node');
+    log.warn({ awayHours: Math.round(awayMs / HOUR_MS) }, 'down for longer than the hint window: repair this node');
   const unbegun = removeUnbegunSegments(config.RING_NODE_DATA_FOLDER);
-  if (unbegun.length > 0) log.warn({ files: unbegun }, 'the disk was full: empty files of the commit log are removed');
+  if (unbegun.length > 0) log.warn({ files: unbegun }, 'removed empty commit log segments left by a full disk');
   const startedWith = { name: STARTED_WITH_FILE, text: startedWithText(files, { now: now(), joins }) };
   const written = secludedIfRestored(files, joins);
   await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, [...written, startedWith]);
@@ -124,9 +127,9 @@ async function inspect(parts: CommandParts): Promise<Inspection> {
 async function correct(parts: CommandParts): Promise<void> {
   const { config, wanted, findings } = await inspect(parts);
   const { log } = parts;
-  // Logged before anything is changed: should that fail midway, the log has the old values.
-  for (const difference of findings.differences) log.info({ ...difference }, 'a difference is corrected');
-  for (const difference of findings.waitsForRestart) log.warn({ ...difference }, 'a setting waits for a restart');
+  // Log first, so that the old values are on record if the correction fails partway.
+  for (const difference of findings.differences) log.info({ ...difference }, 'correcting configuration drift');
+  for (const difference of findings.waitsForRestart) log.warn({ ...difference }, 'a setting needs a restart');
   const places = new Set(findings.differences.map(({ place }) => place));
   const changed = wanted.filter(({ name }) => places.has(name));
   await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, changed);
@@ -135,11 +138,11 @@ async function correct(parts: CommandParts): Promise<void> {
       if (changed.some(({ secret }) => secret)) await reloadCertificates(management);
       await setRunning(management, await runningDifferences(management, yamlOf(wanted)));
     });
-  else log.warn('Cassandra does not answer: its next start reads the files');
-  log.info({ corrected: findings.differences.length }, 'configuration is as it should be');
+  else log.warn('Cassandra is not responding: the files take effect at its next start');
+  log.info({ corrected: findings.differences.length }, 'configuration is up to date');
 }
 
-/** @returns undefined when Cassandra does not answer, as while it starts: its management beans are registered one after another. */
+/** @returns undefined if Cassandra does not respond, or is still registering its MBeans during startup. */
 async function askRunning(config: RingNodeConfig, yaml: string): Promise<readonly Difference[] | undefined> {
   try {
     const running = await withManagement(config, (management) => runningDifferences(management, yaml));
@@ -175,15 +178,15 @@ function describeFindings({ differences, waitsForRestart, cassandra }: Findings)
   const part = (title: string, list: readonly Difference[]) => (list.length === 0 ? [] : [title, ...list.map(line)]);
   const lines = [
     ...part(
-      'is not as it should be; `configuration correct` fixes it while Cassandra runs:',
+      'drift that `configuration correct` fixes at runtime:',
       differences.filter(({ applies }) => applies === 'live'),
     ),
     ...part(
-      'is not as it should be; `configuration correct` writes it for the next start:',
+      'drift that `configuration correct` fixes for the next start:',
       differences.filter(({ applies }) => applies === 'restart'),
     ),
-    ...part('waits for a restart of Cassandra:', waitsForRestart),
-    ...(cassandra === 'silent' ? ['Cassandra does not answer: only files were looked at'] : []),
+    ...part('needs a Cassandra restart:', waitsForRestart),
+    ...(cassandra === 'silent' ? ['Cassandra is not responding: only files were checked'] : []),
   ];
-  return lines.length === 0 ? 'everything is as it should be' : lines.join('\n');
+  return lines.length === 0 ? 'no configuration drift' : lines.join('\n');
 }

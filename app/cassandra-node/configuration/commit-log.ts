@@ -1,4 +1,4 @@
-/** What a full disk leaves in Cassandra's commit log, and keeps it from starting when there is room again. */
+/** Removes the empty commit log segments that a full disk leaves behind, which prevent Cassandra from starting. */
 
 import { closeSync, openSync, readdirSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,10 +7,11 @@ const SEGMENT = /^CommitLog-.*\.log$/;
 const CHUNK_BYTES = 2 ** 20;
 
 /**
- * Removes segments that Cassandra made and could not begin: files of nothing but zeros. It writes a header first, and acknowledges no write of which the
- * segment is not on disk, so nothing is lost with them; but it refuses to start with more than the last of them. To be called while it does not run.
- * @param dataFolder the node's; it may be empty.
- * @returns the names of the files.
+ * Deletes segments that contain only zeros. Cassandra writes a header first and acknowledges only synced writes, so
+ * these hold no data. It tolerates such a segment at startup only if it is the last one. Call this while Cassandra is
+ * stopped.
+ * @param dataFolder the node's data directory, which may be empty.
+ * @returns the names of the deleted files.
  */
 export function removeUnbegunSegments(dataFolder: string): readonly string[] {
   const folder = join(dataFolder, 'commitlog');

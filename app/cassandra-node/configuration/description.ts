@@ -1,4 +1,4 @@
-/** The description of a ring node and its ring: all that its configuration files are made of, except its secrets. */
+/** Describes a Cassandra node: every input to its configuration files except the secrets. */
 
 import type { RingNodeConfig } from '../config.ts';
 import type { JoinMode } from './joining.ts';
@@ -8,35 +8,38 @@ export interface RingNodeDescription {
   readonly name: string;
   readonly address: string;
   readonly cluster: string;
-  /** Never changes, nor does the rack. */
+  /** A node's data center and rack never change. */
   readonly dataCentre: string;
   readonly rack: string;
   /** The same on every node. */
   readonly seeds: readonly string[];
-  /** Where data, commit log, hints and caches are. */
+  /** Directory for SSTables, the commit log, hints and caches. */
   readonly dataFolder: string;
-  /** Where the files are written: it belongs to this node alone. */
+  /** Directory for the generated files. It must not be shared with another node. */
   readonly configurationFolder: string;
-  /** Where the jars are, those of the agents among them. */
+  /** Directory with the jars of Cassandra and its Java agents. */
   readonly libraryFolder: string;
-  /** Folder of log files, in which logback replaces variables. @default - log lines go to standard output only */
+  /** Directory for log files. Logback expands variables in it. @default - log to standard output only */
   readonly logFolder?: string;
   readonly ports: { readonly cql: number; readonly storage: number; readonly management: number; readonly jmx: number };
-  /** Where the management endpoint listens. On a server the loopback address, since it needs no password. */
+  /** Jolokia's listen address. Deployed nodes use the loopback address, because Jolokia has no authentication. */
   readonly managementAddress: string;
   readonly tokens: RingNodeTokens;
-  /** How it joins the ring at this start. @default - it is a member, or the ring is new */
+  /** The join mode for this start. @default - the node is already a member, or the cluster is new */
   readonly joins?: JoinMode;
   readonly sizing: RingNodeSizing;
-  /** How long writes are kept for a node that is away, in ms. */
+  /** How long hints are stored for a node that is down. */
   readonly hintWindowMs: number;
 }
 
-/** Which parts of the ring a node has. */
+/** How a node gets its tokens. */
 type RingNodeTokens =
-  /** So many, which its first start chooses so that the replicas of its data centre are spread evenly. No other node may start at the same time. */
+  /**
+   * Cassandra allocates `count` tokens at the first start, balancing the data center. No other node may start at the
+   * same time.
+   */
   | { readonly count: number; readonly replicationFactor: number }
-  /** Each from -2^63 to 2^63 - 1, in decimal digits. */
+  /** Fixed tokens, as decimal strings from -2^63 to 2^63 - 1. */
   | { readonly given: readonly string[] };
 
 export interface RingNodeSizing {
@@ -44,11 +47,11 @@ export interface RingNodeSizing {
   readonly heapMiB: number;
   readonly directMemoryMiB: number;
   readonly garbageCollector: 'g1' | 'serial';
-  /** For tests, with many nodes on one machine, and for the demonstration ring of a box: faster, but a power cut loses the last seconds. */
+  /** For test clusters and the box's demo cluster. Faster, but a power failure loses the last few seconds of writes. */
   readonly quickStart: boolean;
 }
 
-/** Of a node that shares a machine with much else: seven of them fit two processors and 8 GiB. */
+/** Sizing for nodes that share a host. Seven fit on two CPUs and 8 GiB. */
 export const SMALL_SIZING: RingNodeSizing = {
   processors: 2,
   heapMiB: 320,
@@ -66,10 +69,10 @@ const HEAP_MIB_MAX = 8192;
 const HEAP_MIB_MIN = 1024;
 /** The heap must not change when a new kernel leaves slightly less memory. */
 const HEAP_MIB_STEP = 256;
-/** How long other nodes keep writes for a node that is away. */
+/** How long peers store hints for a node that is down. */
 export const HINT_WINDOW_MS = 10_800_000;
 const LOOPBACK = '127.0.0.1';
-/** What systemd tells Cassandra, and not whoever corrects its configuration later. */
+/** Left for logback to expand, because systemd sets the variable for Cassandra but not for `configuration correct`. */
 const LOGS_FOLDER = `\${LOGS_DIRECTORY}`;
 
 interface DescribeOptions extends MachineSize {
@@ -77,10 +80,10 @@ interface DescribeOptions extends MachineSize {
 }
 
 /**
- * The node of a server.
- * The heap is half of the machine's memory, in steps of 256 MiB, at most 8 GiB, beyond which pauses grow and the page cache does more good. Buffers outside of it get
- * at most half as much, and the rest is page cache.
- * @throws RangeError when the machine is too small for a heap of 1 GiB.
+ * Describes a deployed node.
+ * The heap is half the instance's memory, rounded down to 256 MiB. It is capped at 8 GiB, above which GC pauses grow
+ * and the page cache makes better use of the memory. Direct memory is limited to half the heap size.
+ * @throws RangeError if the instance is too small for a 1 GiB heap.
  */
 export function describeNode(
   config: RingNodeConfig,
@@ -89,7 +92,7 @@ export function describeNode(
   const half = Math.floor(memoryMiB / 2 / HEAP_MIB_STEP) * HEAP_MIB_STEP;
   const heapMiB = Math.min(HEAP_MIB_MAX, half);
   if (heapMiB < HEAP_MIB_MIN)
-    throw new RangeError(`a ring node needs a machine of at least ${2 * HEAP_MIB_MIN} MiB of memory, got ${memoryMiB}`);
+    throw new RangeError(`a Cassandra node needs at least ${2 * HEAP_MIB_MIN} MiB of memory, got ${memoryMiB}`);
   return {
     name: config.RING_NODE_NAME,
     address: config.RING_NODE_ADDRESS,
@@ -123,7 +126,7 @@ export function describeNode(
 
 function tokensOf(config: RingNodeConfig, joins: JoinMode | undefined): RingNodeTokens {
   const replicationFactor = config.RING_NODE_REPLICATION_FACTOR;
-  // The tokens of seeds are those of a ring's first nodes. A newcomer takes its share where the others have most.
+  // Fixed seed tokens are only for a cluster's initial nodes. A node added later allocates tokens to even out the load.
   if (joins === 'bootstrap') return { count: TOKENS, replicationFactor };
   const place = config.RING_NODE_SEEDS.indexOf(config.RING_NODE_ADDRESS);
   return place < 0 ? { count: TOKENS, replicationFactor } : { given: seedTokens(place, replicationFactor) };

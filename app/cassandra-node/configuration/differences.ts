@@ -1,4 +1,4 @@
-/** Compares a ring node's configuration with what it should be, setting by setting, without secrets. */
+/** Compares a node's actual and expected configuration, setting by setting, without exposing secrets. */
 
 import { certificatesOf } from './node-secret.ts';
 import type { RenderedFile } from './render.ts';
@@ -6,7 +6,7 @@ import { LIVE_SETTINGS } from './running.ts';
 import { yamlSettings } from './yaml.ts';
 
 export interface Difference {
-  /** A file's name, or `Cassandra` for a setting that it runs with. */
+  /** A file name, or `Cassandra` for a runtime setting. */
   readonly place: string;
   readonly setting: string;
   /** Undefined when the setting is missing. */
@@ -16,18 +16,18 @@ export interface Difference {
   readonly applies: 'live' | 'restart';
 }
 
-/** Files by their names. */
+/** File contents by file name. */
 export type FileTexts = Readonly<Record<string, string | undefined>>;
 
 /**
- * @param found the files that are there.
- * @param wanted the files that should be.
+ * @param found the files on disk.
+ * @param wanted the expected files.
  */
 export function fileDifferences(found: FileTexts, wanted: readonly RenderedFile[]): readonly Difference[] {
   return wanted.flatMap((file) => differencesOf(file, found[file.name]));
 }
 
-/** Returns the function that reads the settings of a file, by name. */
+/** Returns the parser for a file's format. */
 function readerOf({ name, secret }: RenderedFile): (text: string) => ReadonlyMap<string, string> {
   if (secret) return pemSettings;
   if (name.endsWith('.yaml')) return yamlSettings;
@@ -69,7 +69,7 @@ function appliesTo(file: string, { setting, secret }: { setting: string; secret:
   return file === 'cassandra.yaml' && LIVE_SETTINGS.some(({ name }) => name === setting) ? 'live' : 'restart';
 }
 
-/** Certificates by their position in the file: subject, end of validity and fingerprint. Never a key. */
+/** Describes each certificate by subject, expiry and fingerprint. Private keys are never included. */
 function pemSettings(text: string): ReadonlyMap<string, string> {
   return new Map(
     certificatesOf(text).map(({ subject, validTo, fingerprint256 }, index) => [
@@ -83,14 +83,14 @@ function whole(text: string): ReadonlyMap<string, string> {
   return new Map(text === '' ? [] : [['the file', `${text.split('\n').length} lines`]]);
 }
 
-/** Lines of `name=value`, and of Java's options: a size is a value too. */
+/** Parses `name=value` lines and JVM options, including sizes such as `-Xmx4G`. */
 function lineSettings(text: string): ReadonlyMap<string, string> {
   const lines = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
   return new Map(
     lines.map((line) => {
       const size = /^(-Xm[sx]|-Xss)(.+)$/.exec(line);
       if (size !== null) return [size[1] ?? '', size[2] ?? ''] as const;
-      // A module is opened or exported by a line of its own, and an agent is named before its options.
+      // Module and agent options can repeat, so the entire line is the key.
       const equals = line.startsWith('--add-') || line.startsWith('-javaagent:') ? -1 : line.indexOf('=');
       return equals < 0 ? ([line, 'set'] as const) : ([line.slice(0, equals), line.slice(equals + 1)] as const);
     }),

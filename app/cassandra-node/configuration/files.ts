@@ -1,4 +1,4 @@
-/** Writes files of a configuration folder, whole or not at all, readable by the folder's owner and group only. */
+/** Writes configuration files atomically, readable only by the directory's owner and group. */
 
 import { randomBytes } from 'node:crypto';
 import { open, readFile, rename, rm, stat } from 'node:fs/promises';
@@ -8,8 +8,8 @@ import type { RenderedFile } from './render.ts';
 const MODE = 0o640;
 
 /**
- * Writes files, each as one step that survives a crash. They get the folder's owner, whichever user writes them.
- * @param folder must be there.
+ * Writes each file atomically and durably. The files get the directory's owner, regardless of the calling user.
+ * @param folder must exist.
  */
 export async function writeConfiguration(
   folder: string,
@@ -41,7 +41,7 @@ async function writeWhole(path: string, text: string, { uid, gid }: { uid: numbe
   }
 }
 
-/** A file's text. @returns undefined when there is none. */
+/** Reads a text file. @returns undefined if it does not exist. */
 export async function readIfThere(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, 'utf8');

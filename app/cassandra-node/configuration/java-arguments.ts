@@ -1,18 +1,18 @@
-/** The options of a ring node's Java, for `java @FILE`: memory, modules, agents, class path and main class. */
+/** Builds Cassandra's JVM argument file (`java @FILE`): memory, modules, agents, class path and main class. */
 
 import { pathToFileURL } from 'node:url';
 import type { RingNodeDescription, RingNodeSizing } from './description.ts';
 import type { JoinMode } from './joining.ts';
 import { MANAGEMENT_ACCESS_FILE } from './management-access.ts';
 
-/** Agents, which Java loads by their files. */
+/** Jar files of the Java agents. */
 const JAMM = 'jamm-0.4.0.jar';
 const JOLOKIA = 'jolokia-agent-jvm-2.2.9-javaagent.jar';
 const MAIN_CLASS = 'org.apache.cassandra.service.CassandraDaemon';
-/** The hosts file of a ring node, in its configuration folder. */
+/** The JVM's hosts file, in the configuration directory. */
 export const HOSTS_FILE = 'hosts';
 
-/** Packages of Java's own modules that Cassandra and its libraries use, from its `jvm17-server.options`. */
+/** Internal JDK packages that Cassandra and its libraries use, from its `jvm17-server.options`. */
 const EXPORTS = [
   'java.base/jdk.internal.misc',
   'java.base/jdk.internal.ref',
@@ -46,7 +46,7 @@ const OPENS = [
   'java.rmi/sun.rmi.transport.tcp',
 ];
 
-/** @returns the text of the file, one argument a line. */
+/** @returns the file contents, one argument per line. */
 export function javaArguments(description: RingNodeDescription): string {
   const { sizing, libraryFolder, configurationFolder, dataFolder, ports, managementAddress, address, joins } =
     description;
@@ -54,12 +54,12 @@ export function javaArguments(description: RingNodeDescription): string {
   const jolokia = `port=${ports.management},host=${managementAddress},discoveryEnabled=false,policyLocation=${access}`;
   const lines = [
     ...memoryArguments(sizing),
-    // Assertions are on, as in Cassandra's own options: a request that meets wrong state fails at once.
+    // Enable assertions, as Cassandra's default options do, so that a request fails fast on invalid state.
     '-ea',
     '-da:net.openhft...',
     '-Xss256k',
     '-XX:+PerfDisableSharedMem',
-    // A heap dump would copy everything to disk, also keys. The service manager restarts Java.
+    // A heap dump would write private keys to disk. Exit instead, and let systemd restart the JVM.
     '-XX:-HeapDumpOnOutOfMemoryError',
     '-XX:+ExitOnOutOfMemoryError',
     '-Djava.net.preferIPv4Stack=true',
@@ -75,17 +75,20 @@ export function javaArguments(description: RingNodeDescription): string {
     '-Djava.util.logging.SimpleFormatter.format=%1$tFT%1$tT.%1$tL%1$tz %4$s [%3$s] %5$s%n',
     // Cassandra closes its standard output once it has started.
     ...(description.logFolder === undefined ? ['-Dcassandra-foreground=yes'] : []),
-    // Ring nodes are known by address. A resolver that does not answer would block queries of `system_views.gossip_info`.
+    // Nodes are addressed by IP. An unresponsive DNS resolver would block queries of `system_views.gossip_info`.
     `-Djdk.net.hosts.file=${configurationFolder}/${HOSTS_FILE}`,
-    // The schedule of repairs is set in cassandra.yaml. This adds a column to the tables that hold the schema, so that all nodes need it.
+    // The repair schedule is in cassandra.yaml. This flag adds a column to the schema tables, so every node must have
+    // it.
     '-Dcassandra.autorepair.enable=true',
-    // Before a node joins or leaves, Cassandra repairs decisions once for each table and range, all at once: two thousand repairs, which time each other
-    // out. Claims need that. A decision of `picl` is acknowledged only when a majority of those who made it has its row, which is streamed like any.
+    // Before a topology change, Cassandra runs a Paxos repair for every table and range concurrently: 2,000 repairs,
+    // which time each other out. Only claims need it. An LWT in `picl` is acknowledged only after its quorum has
+    // committed the row, so normal streaming transfers it.
     '-Dcassandra.skip_paxos_repair_on_topology_change_keyspaces=picl',
-    // The five hundred that are left each write a file on every node, and the repair of a decision that is open waits behind them all. On slow disks
-    // that takes longer than the usual minute, at every attempt, and the node would never join. After five minutes Cassandra takes a repair for hung.
+    // Each of the remaining 500 repairs flushes a file on every node, and the repair of an unfinished LWT queues behind
+    // them. On slow disks, every attempt exceeds the default minute and the node never joins. Stay below five minutes,
+    // after which Cassandra considers a repair hung.
     '-Dcassandra.paxos_repair_retry_timeout_millis=280000',
-    // JMX on the loopback address alone, for nodetool.
+    // JMX for nodetool, on the loopback address only.
     `-Dcassandra.jmx.local.port=${ports.jmx}`,
     ...(sizing.quickStart ? QUICK_START : []),
     ...joinArguments(joins, address),
@@ -99,29 +102,30 @@ export function javaArguments(description: RingNodeDescription): string {
   return `${lines.map(quoted).join('\n')}\n`;
 }
 
-/** All that a commit log has but `system_auth.role_permissions`, and traces. Cassandra takes no list of what to leave out. */
+/** Replays the commit log except `system_auth.role_permissions` and traces. Cassandra supports only an allowlist. */
 const REPLAYED_WITHOUT_RIGHTS = [
   ...['picl', 'picl_claims', 'system', 'system_schema', 'system_distributed'],
   ...['roles', 'role_members', 'network_permissions'].map((table) => `system_auth.${table}`),
 ];
 
 const ASIDE = [
-  // Others do not ask a node that has not joined, but for its own clients it would count itself among a quorum.
+  // Peers do not query a node that has not joined, but as a coordinator it would count its own stale data toward a
+  // quorum.
   '-Dcassandra.join_ring=false',
   '-Dcassandra.start_native_transport=false',
-  // It starts secluded, and cannot ask others whose its address is: `ring restore` does.
+  // The node starts isolated, so it cannot check for an address collision. `ring restore` checks the host ID instead.
   '-Dcassandra.allow_unsafe_join=true',
 ];
 
 function joinArguments(joins: JoinMode | undefined, address: string): readonly string[] {
-  // Cassandra heeds it until the node is a member.
+  // Cassandra ignores this option once the node has joined.
   if (joins === 'replace') return [`-Dcassandra.replace_address_first_boot=${address}`];
   if (joins === 'restore-node') return ASIDE;
   if (joins === 'restore-ring') return [`-Dcassandra.replayList=${REPLAYED_WITHOUT_RIGHTS.join(',')}`];
   return [];
 }
 
-/** For a ring of tests, or of one node: it starts soon, and has few rows. */
+/** JVM options that speed up startup, for test clusters and single nodes with little data. */
 export const QUICK_START = [
   '-XX:TieredStopAtLevel=1',
   '-XX:+UnlockDiagnosticVMOptions',
@@ -131,14 +135,14 @@ export const QUICK_START = [
   '-Dcassandra.skip_wait_for_gossip_to_settle=0',
   '-Dcassandra.superuser_setup_delay_ms=500',
   '-Dcassandra.ring_delay_ms=10000',
-  // A node that missed a schema change asks for it at once only for this long after its start; later it waits a minute
-  // first. This is longer than any such ring runs.
+  // A node pulls a missed schema change immediately only for this long after startup, and after that waits a minute.
+  // The value exceeds the lifetime of any such cluster.
   '-Dcassandra.migration_delay_ms=2000000000',
-  // Each start measures what a row takes of memory: on a thousand rows, not on a hundred thousand.
+  // Measure the memtable row overhead at startup with 1,000 rows instead of 100,000.
   '-Dcassandra.memtable_row_overhead_computation_step=1000',
-  // The time of day is looked up fifty times a second, not five hundred.
+  // Update the approximate clock 50 times per second instead of 500.
   '-Dcassandra.approximate_time_precision_ms=20',
-  // The fewest rounds that bcrypt has: passwords of roles are long and random.
+  // The minimum bcrypt cost is enough, because role passwords are long and random.
   '-Dcassandra.auth_bcrypt_gensalt_log2_rounds=4',
 ];
 
@@ -151,15 +155,15 @@ function memoryArguments({ heapMiB, directMemoryMiB, garbageCollector, quickStar
     '-XX:+ParallelRefProcEnabled',
     '-XX:MaxTenuringThreshold=1',
     '-XX:G1HeapRegionSize=16M',
-    // Well below the timeouts of requests.
+    // Well below the request timeouts.
     '-XX:MaxGCPauseMillis=300',
     '-XX:InitiatingHeapOccupancyPercent=70',
-    // Java takes all memory at the start, so that a lack of it shows then.
+    // Touch the entire heap at startup, so that a memory shortage shows immediately.
     ...(quickStart ? [] : ['-XX:+AlwaysPreTouch']),
   ];
 }
 
-/** As the launcher reads argument files: in quotes, a backslash stands before a quote or a backslash. */
+/** Quotes an argument for a Java argument file, escaping quotes and backslashes. */
 function quoted(argument: string): string {
   return /[\s"'#\\]/.test(argument) ? `"${argument.replace(/[\\"]/g, '\\$&')}"` : argument;
 }

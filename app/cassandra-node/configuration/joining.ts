@@ -1,16 +1,19 @@
-/** How a node without rows, or with those of a backup, joins its ring: said once by an operator's command, kept on its volume, and forgotten when it is a member. */
+/**
+ * The join mode of a node with an empty or restored volume. An operator command stores it on the volume, and it is
+ * cleared once the node has joined.
+ */
 
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readIfThere, writeConfiguration } from './files.ts';
 
 /**
- * - `new`: the ring is new, and there are no rows to take.
- * - `replace`: the node was a member, and lost its rows: it streams them from others, under its old address and with its old tokens.
- * - `bootstrap`: the node was never a member of this ring, which has rows: it chooses its tokens and streams what is theirs.
- * - `rebuild`: no row has a replica in its data centre yet: it joins at once, and is filled when its region gets replicas.
- * - `restore-node`: it has the rows of a backup, in a ring that went on: it stays aside until it is repaired, and told to join.
- * - `restore-ring`: all nodes have the rows of a backup: it joins at once, without the rights of services, and says so until the restore has ended.
+ * - `new`: the cluster is new, so there is nothing to stream.
+ * - `replace`: a member lost its data. It streams from its peers and keeps its address and tokens.
+ * - `bootstrap`: a new node in an existing cluster. It allocates tokens and streams their ranges.
+ * - `rebuild`: the data center has no replicas yet. The node joins immediately and is filled later.
+ * - `restore-node`: one node restored into a live cluster. It joins only after a repair.
+ * - `restore-ring`: all nodes were restored. They join immediately, with service permissions removed.
  */
 export const JOIN_MODES = ['new', 'replace', 'bootstrap', 'rebuild', 'restore-node', 'restore-ring'] as const;
 export type JoinMode = (typeof JOIN_MODES)[number];
@@ -22,12 +25,15 @@ export function isRestore(mode: JoinMode | undefined): mode is RestoreMode {
   return mode === 'restore-node' || mode === 'restore-ring';
 }
 
-/** Whether the node takes its rows from others before it answers for them. */
+/** Whether the node streams its data from peers before it serves requests. */
 export function streamsFirst(mode: JoinMode | undefined): boolean {
   return mode === 'replace' || mode === 'bootstrap';
 }
 
-/** @returns undefined when nothing was said, or what this release does not know: the node is refused then, as if nothing was said. */
+/**
+ * @returns undefined if the mode is missing or unknown to this release. In both cases, a node that needs one does not
+ * start.
+ */
 export async function readJoinMode(dataFolder: string): Promise<JoinMode | undefined> {
   const text = (await readIfThere(join(dataFolder, JOIN_FILE)))?.trim();
   return JOIN_MODES.find((mode) => mode === text);
@@ -37,7 +43,10 @@ export async function writeJoinMode(dataFolder: string, mode: JoinMode): Promise
   await writeConfiguration(dataFolder, [{ name: JOIN_FILE, text: `${mode}\n` }]);
 }
 
-/** For a node that is a member: from its next start on it is a seed again, if it is planned as one. The restore of a ring is ended by its command. */
+/**
+ * Clears the join mode after the node has joined, so that a seed starts as a seed again. Only `ring restore` clears
+ * `restore-ring`.
+ */
 export async function noteMember(dataFolder: string): Promise<void> {
   if ((await readJoinMode(dataFolder)) !== 'restore-ring') await forgetJoinMode(dataFolder);
 }

@@ -1,11 +1,11 @@
-/** How a ring node logs: one line for each event, no content of requests, files bounded in size and number. */
+/** Generates Cassandra's logback.xml: one line per event, no request data, and bounded log files. */
 
 /** Patterns that must not be in a log line, and their replacements, applied in this order. */
 const MASKS = [
-  // Line ends would make several events of one; those of a stack trace are the reason for it.
+  // Line breaks, mostly from stack traces, would split one event into several.
   { found: '\\s+$', instead: '' },
   { found: '[\\r\\n]+\\s*', instead: ' | ' },
-  // Keys of rows, as bytes and as text: an e-mail address is one. Any other word with an @ is masked too.
+  // Partition keys can be email addresses. Mask them, and any other word that contains an @.
   { found: 'DecoratedKey\\([^)]*\\)', instead: 'DecoratedKey' },
   { found: '[^\\s=:(]+@[^\\s):]+', instead: '…@…' },
 ];
@@ -23,15 +23,15 @@ function masked(word: string): string {
   return MASKS.reduce((inner, { found, instead }) => `%replace(${inner}){"${found}","${instead}"}`, word);
 }
 
-/** Far more than is logged while no log agent can send it. Whoever also deletes old files may do so earlier. */
+/** Far more than a log agent outage needs. Other cleanup jobs may delete files earlier. */
 const DAYS_KEPT = 30;
 const BYTES_KEPT = '1GB';
-/** Old lines are deleted file by file. */
+/** Retention deletes one file at a time, so keep files small. */
 const FILE_BYTES_MAX = '64MB';
 
 /**
- * Loggers with a raised level: they quote a request's text or a row's key, which may be somebody's e-mail address.
- * Their warnings are also metrics of each table: timeouts, slow reads, tombstones read, contention.
+ * These loggers quote queries or partition keys, which can be email addresses. Table metrics report the same events:
+ * timeouts, slow reads, tombstones read and contention.
  */
 const QUIET = {
   'org.apache.cassandra.db.ReadCommand': 'OFF',
@@ -43,13 +43,16 @@ const QUIET = {
   'org.apache.cassandra.service.StorageProxy': 'WARN',
 } as const;
 
-/** @param logFolder where files are written; standard output alone when not given. @returns the text of `logback.xml`. */
+/**
+ * @param logFolder directory for log files, or undefined for standard output.
+ * @returns the contents of `logback.xml`.
+ */
 export function logbackXml(logFolder: string | undefined): string {
   const appenders = logFolder === undefined ? [STANDARD_OUTPUT] : [fileAppender(logFolder)];
   const name = logFolder === undefined ? 'OUTPUT' : 'FILES';
   return [
     '<configuration scan="true" scanPeriod="60 seconds">',
-    // Cassandra stops logging itself, as the last thing it does.
+    // No shutdown hook is needed: Cassandra stops logback as its last step.
     ...appenders,
     ...Object.entries(QUIET).map(([logger, level]) => `  <logger name="${logger}" level="${level}"/>`),
     '  <root level="INFO">',
@@ -69,8 +72,8 @@ const STANDARD_OUTPUT = [
 ].join('\n');
 
 /**
- * Files that only grow, and keep their names: a log agent misses no line. Each is written under its last name from the start, since the appender
- * has no `file` of its own.
+ * The appender has no `file` element, so log files are append-only and never renamed. The log agent therefore misses no
+ * lines.
  */
 function fileAppender(folder: string): string {
   return [

@@ -1,10 +1,13 @@
-/** Which requests Jolokia answers: a hostile page in a browser on the same machine can reach the loopback address too. */
+/**
+ * Generates Jolokia's access policy. It checks the origin, because a malicious web page in a local browser can also
+ * reach the loopback address.
+ */
 
 import { MANAGEMENT_ORIGIN } from '../management/client.ts';
 
 export const MANAGEMENT_ACCESS_FILE = 'jolokia-access.xml';
 
-/** @returns the text of the file. Strict checking refuses a request of another origin, and one that names none. */
+/** Returns the policy XML. Strict checking rejects requests with a wrong or missing Origin header. */
 export function managementAccessXml(): string {
   return [
     '<?xml version="1.0" encoding="utf-8"?>',

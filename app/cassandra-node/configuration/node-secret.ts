@@ -1,4 +1,4 @@
-/** A ring node's certificates and keys, as `keys init` makes them, and checks that this node can use them. */
+/** Schema and validation of a Cassandra node's TLS certificates and keys, which `keys init` creates. */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import * as z from 'zod';
@@ -6,7 +6,7 @@ import * as z from 'zod';
 const pem = z.string().max(16_384).startsWith('-----BEGIN ');
 const certifiedKey = z.strictObject({ certificatePem: pem, privateKeyPem: pem });
 
-/** While authorities are rotated, one text may hold several certificates, one after another. */
+/** During a CA rotation, a PEM field may hold several concatenated certificates. */
 export const nodeSecretSchema = z.strictObject({
   internode: certifiedKey,
   clients: certifiedKey,
@@ -15,14 +15,14 @@ export const nodeSecretSchema = z.strictObject({
 });
 export type NodeSecret = z.infer<typeof nodeSecretSchema>;
 
-/** This node cannot use its certificates. The message names each fault, and no secret. */
+/** The node's certificates are invalid. The message lists each error and contains no secrets. */
 export class NodeSecretUnusable extends Error {
   override readonly name = 'NodeSecretUnusable';
 }
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
-/** What is wrong with a node's certificates, one sentence each, without anything secret. @param now in ms. */
+/** Returns one message for each problem with the certificates. Messages contain no secrets. @param now in ms. */
 export function secretFaults(
   { internode, clients, nodesAuthorityPem, clientsAuthorityPem }: NodeSecret,
   { address, now }: { readonly address: string; readonly now: number },
@@ -41,21 +41,21 @@ function certificateFaults(
   const certificate = parseCertificate(certificatePem);
   const authorities = certificatesOf(authorityPem);
   const key = parseKey(privateKeyPem);
-  if (authorities.length === 0) return [`${name}: its authority is no certificate`];
-  if (certificate === undefined) return [`${name}: its certificate cannot be read`];
-  if (key === undefined) return [`${name}: its key cannot be read: it must be PKCS#8 without a password`];
+  if (authorities.length === 0) return [`${name}: the CA is not a valid certificate`];
+  if (certificate === undefined) return [`${name}: the certificate cannot be parsed`];
+  if (key === undefined) return [`${name}: the key cannot be parsed: expected unencrypted PKCS#8`];
   const faults: string[] = [];
-  if (!certificate.checkPrivateKey(key)) faults.push(`${name}: its key is not that of its certificate`);
+  if (!certificate.checkPrivateKey(key)) faults.push(`${name}: the key does not match the certificate`);
   if (!authorities.some((one) => certificate.checkIssued(one) && certificate.verify(one.publicKey)))
-    faults.push(`${name}: its certificate is not signed by its authority`);
+    faults.push(`${name}: the certificate is not signed by the CA`);
   if (certificate.checkIP(address) === undefined)
     faults.push(`${name}: its certificate is for ${certificate.subjectAltName ?? 'no name'}, not for ${address}`);
   if (now < Date.parse(certificate.validFrom) || now > Date.parse(certificate.validTo))
-    faults.push(`${name}: its certificate holds from ${certificate.validFrom} to ${certificate.validTo}, not now`);
+    faults.push(`${name}: the certificate is only valid from ${certificate.validFrom} to ${certificate.validTo}`);
   return faults;
 }
 
-/** The certificates in a text, in their order; what is no certificate is left out. */
+/** Parses the certificates in a PEM string, in order, and skips everything else. */
 export function certificatesOf(text: string): readonly X509Certificate[] {
   return (text.match(CERTIFICATE) ?? []).map(parseCertificate).filter((one) => one !== undefined);
 }

@@ -1,4 +1,4 @@
-/** What this machine's ring node should be configured as, and what is on its disk. */
+/** Computes the local node's expected configuration and compares it with the files on disk. */
 
 import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
@@ -12,14 +12,14 @@ import { JOIN_MODES, type JoinMode } from './joining.ts';
 import { nodeSecretSchema } from './node-secret.ts';
 import { type RenderedFile, renderNode, renderSettings } from './render.ts';
 
-/** The configuration of Cassandra's last start, written down to compare the running node with it later. */
+/** Records the configuration that Cassandra last started with, to detect pending restarts. */
 export const STARTED_WITH_FILE = 'started-with.json';
 const BYTES_A_MIB = 1_048_576;
 
 const startedWithSchema = z.strictObject({
   at: z.string(),
   files: z.record(z.string(), z.string()),
-  /** How the node joined at this start. It is configured so until the next one, though it may be a member by now. */
+  /** The join mode of this start. The configuration keeps it until the next start, even after the node has joined. */
   joins: z.enum(JOIN_MODES).optional(),
 });
 type StartedWith = z.infer<typeof startedWithSchema>;
@@ -29,7 +29,9 @@ interface WantedOptions {
   readonly joins: JoinMode | undefined;
 }
 
-/** All files as they should be. @throws SecretUnavailable, NodeSecretUnusable; RangeError when the machine is too small. */
+/**
+ * Renders all expected files. @throws SecretUnavailable, NodeSecretUnusable; RangeError if the instance is too small.
+ */
 export async function wantedFiles(
   config: RingNodeConfig,
   { now, joins }: WantedOptions,
@@ -44,7 +46,7 @@ export async function filesOnDisk(folder: string, names: readonly string[]): Pro
   );
 }
 
-/** The text of the file that says what Cassandra is started with. */
+/** Returns the contents of `started-with.json`. */
 export function startedWithText(files: readonly RenderedFile[], { now, joins }: WantedOptions): string {
   const open = files.filter(({ secret }) => !secret).map(({ name, text }) => [name, text]);
   const startedWith: StartedWith = {
@@ -55,7 +57,7 @@ export function startedWithText(files: readonly RenderedFile[], { now, joins }: 
   return `${JSON.stringify(startedWith, null, 2)}\n`;
 }
 
-/** @returns undefined without that file: Cassandra was not started by this program. */
+/** @returns undefined if the file is invalid, or missing because this program did not configure the last start. */
 export async function readStartedWith(folder: string): Promise<StartedWith | undefined> {
   const text = await readIfThere(join(folder, STARTED_WITH_FILE));
   if (text === undefined) return undefined;
@@ -66,7 +68,7 @@ export async function readStartedWith(folder: string): Promise<StartedWith | und
   }
 }
 
-/** Settings that Cassandra was started with, and whose files have changed since, so that it takes them at its next start. */
+/** Returns the settings that changed since Cassandra started and need a restart. */
 export async function waitsForRestart(config: RingNodeConfig): Promise<readonly Difference[]> {
   const startedWith = await readStartedWith(config.RING_NODE_CONFIGURATION_FOLDER);
   if (startedWith === undefined) return [];
@@ -75,7 +77,7 @@ export async function waitsForRestart(config: RingNodeConfig): Promise<readonly 
   );
 }
 
-/** Names of files that are not as they should be, except those made from the node's secret. Cheap enough to run each minute. */
+/** Returns the names of drifted files, excluding certificates and keys. Cheap enough to run every minute. */
 export async function configurationDrift(config: RingNodeConfig): Promise<readonly string[]> {
   const startedWith = await readStartedWith(config.RING_NODE_CONFIGURATION_FOLDER);
   const wanted = renderSettings(ownDescription(config, startedWith?.joins));

@@ -1,4 +1,4 @@
-/** Settings that can change while Cassandra runs: how each is read and set. */
+/** Reads and writes, over JMX, the Cassandra settings that can change at runtime. */
 
 import * as z from 'zod';
 import { executes, type ManagementClient, reads, writes } from '../management/client.ts';
@@ -17,14 +17,14 @@ interface LiveSetting {
   readonly name: string;
   readonly bean: string;
   readonly attribute: string;
-  /** The attribute's value for the setting's text. */
+  /** Converts the YAML value to the JMX attribute value. */
   readonly read: (text: string) => AttributeValue;
 }
 
 const count = Number;
 const isTrue = (text: string) => text === 'true';
 const milliseconds = (text: string) => Number(text.replace('ms', ''));
-/** Reads an amount, or an amount a second. */
+/** Parses a size or a rate per second. */
 const mebibytes = (text: string) => {
   const [, amount, unit] = /^(\d+)(MiB|GiB)(?:\/s)?$/.exec(text) ?? [];
   return Number(amount) * (unit === 'GiB' ? 1024 : 1);
@@ -68,7 +68,7 @@ export const LIVE_SETTINGS: readonly LiveSetting[] = [
   { name: 'secondary_indexes_enabled', bean: GUARDRAILS, attribute: 'SecondaryIndexesEnabled', read: isTrue },
 ];
 
-/** A difference, and what removes it. */
+/** A drifted runtime setting and the value that corrects it. */
 interface RunningDifference {
   readonly difference: Difference;
   readonly setting: LiveSetting;
@@ -76,9 +76,9 @@ interface RunningDifference {
 }
 
 /**
- * Which settings Cassandra runs with that are not those of a file.
- * @param yaml the text of the `cassandra.yaml` that should be.
- * @throws ManagementError when Cassandra does not answer.
+ * Compares Cassandra's runtime settings with the expected ones.
+ * @param yaml the contents of the expected `cassandra.yaml`.
+ * @throws ManagementError if Cassandra does not respond.
  */
 export async function runningDifferences(
   management: ManagementClient,
@@ -110,7 +110,7 @@ export async function runningDifferences(
   });
 }
 
-/** Sets what differs, until Cassandra's next start, which reads it from its file. @throws ManagementError */
+/** Applies the values at runtime. After a restart, Cassandra reads them from its files. @throws ManagementError */
 export async function setRunning(
   management: ManagementClient,
   differences: readonly RunningDifference[],
@@ -118,7 +118,7 @@ export async function setRunning(
   for (const { setting, value } of differences) await management.ask(writes(setting.bean, setting.attribute, value));
 }
 
-/** Cassandra tries new certificates before it uses them. */
+/** Cassandra validates new certificates before it uses them, which takes time. */
 export const RELOAD_MS_MAX = 20_000;
 
 /** Makes Cassandra reload its certificates: new connections use the new ones. @throws ManagementError */

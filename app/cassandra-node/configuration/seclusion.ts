@@ -1,6 +1,8 @@
 /**
- * A restored node trusts no other until it has told itself to stay aside. Cassandra begins to gossip a moment before that, and whoever hears of it
- * in that moment takes it for alive from then on, and asks it for rows that it has forgotten.
+ * Isolates a restored node during startup by replacing its internode truststore.
+ *
+ * With `join_ring=false`, Cassandra starts gossiping shortly before it announces that it is not joining. A peer that
+ * hears from it in that window marks it as up and sends it reads, although its data is stale.
  */
 
 import { constants } from 'node:fs';
@@ -12,10 +14,13 @@ import { certificatesOf } from './node-secret.ts';
 import type { RenderedFile } from './render.ts';
 import { PEM_FILES } from './settings.ts';
 
-/** Has the authorities of ring nodes for as long as the node is secluded. */
+/** Holds the real internode CA certificates while the node is isolated. */
 const WITHHELD_FILE = `${PEM_FILES.internodeAuthorities}.withheld`;
 
-/** The files with which a node starts. A restored one trusts its own certificate alone: Cassandra does not start with an empty list. */
+/**
+ * Returns the files to start with. A restored node trusts only its own certificate, because Cassandra rejects an empty
+ * truststore.
+ */
 export function secludedIfRestored(
   files: readonly RenderedFile[],
   joins: JoinMode | undefined,
@@ -36,10 +41,14 @@ export async function isSecluded(folder: string): Promise<boolean> {
   return (await readIfThere(join(folder, WITHHELD_FILE))) !== undefined;
 }
 
-/** Has the node trust the others again; does nothing when it does. @param reload has a running Cassandra read its certificates. */
+/**
+ * Restores the real truststore. Does nothing if the node is not isolated.
+ * @param reload makes Cassandra reload its certificates.
+ */
 export async function endSeclusion(folder: string, reload: () => Promise<void>): Promise<void> {
   if (!(await isSecluded(folder))) return;
-  // Root runs this in a folder of Cassandra's, which is not to get the text of another file by a link.
+  // This runs as root in a directory that Cassandra can write to. Following a symlink could expose any file to
+  // Cassandra.
   const text = await readFile(join(folder, WITHHELD_FILE), {
     encoding: 'utf8',
     flag: constants.O_RDONLY | constants.O_NOFOLLOW,

@@ -1,10 +1,10 @@
-/** Every setting of `cassandra.yaml` that we set, with its reason. All others have Cassandra's defaults. */
+/** The `cassandra.yaml` settings that this project sets, with reasons. All others use Cassandra's defaults. */
 
 import type { RingNodeDescription } from './description.ts';
 import { streamsFirst } from './joining.ts';
 import type { YamlMap, YamlSection } from './yaml.ts';
 
-/** Where the files of a node's certificates are, below its configuration folder. */
+/** Certificate file names, relative to the configuration directory. */
 export const PEM_FILES = {
   internode: 'internode.pem',
   internodeAuthorities: 'internode-authorities.pem',
@@ -13,21 +13,23 @@ export const PEM_FILES = {
 } as const;
 
 /**
- * Requests time out here before they do at the client, whose driver waits 2,000 ms: the client's own timeout would say
- * nothing, but this one says how many replicas answered.
+ * Shorter than the driver's 2,000 ms timeout. A server-side timeout reports how many replicas responded, while a
+ * client-side timeout gives no information.
  */
 const REQUEST_MS_MAX = 1500;
-/** Two round trips between regions are 150 ms; a write that contends for longer fails while there is time to read which one won. */
+/**
+ * Two cross-region round trips take 150 ms. A contended LWT fails early enough for the client to read which write won.
+ */
 const CONTENTION_MS_MAX = 1000;
 /** The timeout of the driver in our services. */
 const CLIENT_WAIT_MS = 2000;
-/** A request that waited longer in the queue would not end in time. */
+/** A request that was queued for longer would not finish before the client times out. */
 const QUEUED_MS_MAX = 1000;
-/** Writers set the timestamps of writes: one whose clock is hours ahead would shadow others' writes for hours. */
+/** Clients set write timestamps. A client whose clock is hours ahead would shadow other writes for hours. */
 const TIMESTAMP_AHEAD_WARN = '1m';
 const TIMESTAMP_AHEAD_MAX = '1h';
 
-/** From the end of a node's repair to its next one. */
+/** Interval from the end of one repair of a node to the start of the next. */
 const REPAIRS_EVERY = '3d';
 
 /** @returns all settings, in the order of the file. */
@@ -48,18 +50,18 @@ export function cassandraSettings(description: RingNodeDescription): readonly Ya
 }
 
 function membershipSettings({ cluster, address, seeds, ports, tokens, joins }: RingNodeDescription): YamlSection {
-  // Cassandra has no seed fetch rows. A seed that must is none for this start.
+  // Seeds never bootstrap, so a seed that must stream is removed from its own seed list for this start.
   const asked = streamsFirst(joins) ? seeds.filter((seed) => seed !== address) : seeds;
   const membership: YamlMap =
     'given' in tokens
       ? { num_tokens: tokens.given.length, initial_token: tokens.given.join(',') }
       : { num_tokens: tokens.count, allocate_tokens_for_local_replication_factor: tokens.replicationFactor };
   return {
-    comment: 'The ring, and this node’s place in it. Data centre and rack stand in cassandra-rackdc.properties.',
+    comment: 'Cluster membership. The data center and rack are set in cassandra-rackdc.properties.',
     settings: {
       cluster_name: cluster,
       ...membership,
-      // A new ring has nothing to stream, and a node that comes with its volume has its rows. One that comes without them streams them first.
+      // Only an empty node that joins an existing cluster has to stream.
       auto_bootstrap: streamsFirst(joins),
       listen_address: address,
       rpc_address: address,
@@ -70,10 +72,10 @@ function membershipSettings({ cluster, address, seeds, ports, tokens, joins }: R
       ],
       endpoint_snitch: 'GossipingPropertyFileSnitch',
       partitioner: 'org.apache.cassandra.dht.Murmur3Partitioner',
-      // No node of an older version was ever in this ring.
+      // The cluster has never run an older Cassandra version.
       storage_compatibility_mode: 'NONE',
       internode_compression: 'dc',
-      // A conditional write waits for the other region twice: nothing may be held back to fill a packet.
+      // An LWT makes two cross-region round trips, so Nagle's algorithm must not delay packets.
       inter_dc_tcp_nodelay: true,
     },
   };
@@ -81,7 +83,7 @@ function membershipSettings({ cluster, address, seeds, ports, tokens, joins }: R
 
 function storage({ dataFolder, sizing }: RingNodeDescription): YamlSection {
   return {
-    comment: 'Where rows are. A node whose disk fails ends, and its machine is looked after.',
+    comment: 'Storage. Cassandra exits on a disk failure.',
     settings: {
       data_file_directories: [`${dataFolder}/data`],
       commitlog_directory: `${dataFolder}/commitlog`,
@@ -90,8 +92,8 @@ function storage({ dataFolder, sizing }: RingNodeDescription): YamlSection {
       cdc_raw_directory: `${dataFolder}/cdc_raw`,
       disk_failure_policy: 'die',
       commit_failure_policy: 'die',
-      // A replica's promise in a conditional write must survive a crash, so it is on disk before it is sent. The other modes lose what
-      // was acknowledged since the last marker in the log, also when only the process is killed.
+      // A Paxos promise must survive a crash, so it is synced before it is sent. The other modes lose acknowledged
+      // writes since the last sync marker, even if only the process is killed.
       commitlog_sync: 'batch',
       ...(sizing.quickStart
         ? { auto_snapshot: false }
@@ -104,7 +106,7 @@ function storage({ dataFolder, sizing }: RingNodeDescription): YamlSection {
 function encryption({ configurationFolder: folder }: RingNodeDescription): YamlSection {
   const contextFactory = { class_name: 'org.apache.cassandra.security.PEMBasedSslContextFactory' };
   return {
-    comment: 'TLS to nodes and clients, under an authority for each. Nothing is ever spoken in the clear.',
+    comment: 'TLS is required for internode and client traffic, with a separate CA for each.',
     settings: {
       server_encryption_options: {
         internode_encryption: 'all',
@@ -114,7 +116,7 @@ function encryption({ configurationFolder: folder }: RingNodeDescription): YamlS
         keystore: `${folder}/${PEM_FILES.internode}`,
         truststore: `${folder}/${PEM_FILES.internodeAuthorities}`,
         require_client_auth: true,
-        // Its certificate must name the address that it has.
+        // A peer's certificate must match its IP address.
         require_endpoint_verification: true,
         accepted_protocols: ['TLSv1.3'],
       },
@@ -133,8 +135,8 @@ function encryption({ configurationFolder: folder }: RingNodeDescription): YamlS
 }
 
 function access({ sizing: { quickStart } }: RingNodeDescription): YamlSection {
-  // Each entry is read anew at its interval, from a majority. Permissions have an entry for each role and table: every two seconds, they
-  // would cost a small ring more than all that its clients ask. One that fails is tried once more while the entry holds.
+  // Each cache entry is refreshed with a quorum read. Permissions have one entry per role and table, so a 2 s interval
+  // would load a small cluster more than its clients do. A failed refresh is retried once before the entry expires.
   const intervals = { permissions: quickStart ? '8s' : '4s', roles: '2s', credentials: '2s' };
   const caches = Object.entries(intervals).flatMap(([cache, interval]) => [
     [`${cache}_validity`, '10s'] as const,
@@ -142,7 +144,7 @@ function access({ sizing: { quickStart } }: RingNodeDescription): YamlSection {
     [`${cache}_cache_active_update`, true] as const,
   ]);
   return {
-    comment: 'Who may do what. Logging in asks the node’s own region alone.',
+    comment: 'Authentication and authorization. A login reads only from the local data center.',
     settings: {
       authenticator: { class_name: 'org.apache.cassandra.auth.PasswordAuthenticator' },
       authorizer: { class_name: 'org.apache.cassandra.auth.CassandraAuthorizer' },
@@ -150,7 +152,7 @@ function access({ sizing: { quickStart } }: RingNodeDescription): YamlSection {
       network_authorizer: { class_name: 'org.apache.cassandra.auth.CassandraNetworkAuthorizer' },
       auth_read_consistency_level: 'LOCAL_QUORUM',
       auth_write_consistency_level: 'EACH_QUORUM',
-      // What a role may do is asked again in the background, so that no request waits for it.
+      // Refresh the caches in the background, so that requests do not wait for them.
       ...Object.fromEntries(caches),
     },
   };
@@ -159,14 +161,14 @@ function access({ sizing: { quickStart } }: RingNodeDescription): YamlSection {
 function timeouts(): YamlSection {
   const requestMs = `${REQUEST_MS_MAX}ms`;
   return {
-    comment: `Requests end here before they end at their clients, who wait ${CLIENT_WAIT_MS} ms.`,
+    comment: `Requests time out on the server before the client timeout of ${CLIENT_WAIT_MS} ms.`,
     settings: {
       read_request_timeout: requestMs,
       range_request_timeout: requestMs,
       write_request_timeout: requestMs,
       counter_write_request_timeout: requestMs,
       cas_contention_timeout: `${CONTENTION_MS_MAX}ms`,
-      // Slow requests are logged with their text, keys of rows in it: never.
+      // Disable the slow query log, which would contain partition keys.
       slow_query_log_timeout: '0ms',
     },
   };
@@ -174,16 +176,16 @@ function timeouts(): YamlSection {
 
 function transport({ sizing: { processors } }: RingNodeDescription): YamlSection {
   return {
-    comment: 'Clients. What cannot be served in time is answered as overload.',
+    comment: 'Client connections. Requests that cannot be served in time fail with an overload error.',
     settings: {
       native_transport_max_concurrent_connections: 1024,
       native_transport_max_concurrent_connections_per_ip: 128,
       // Drivers send a heartbeat every 5 s, so a connection idle for so long is dead.
       native_transport_idle_timeout: '300000ms',
       native_transport_max_threads: 64 * processors,
-      // Time in the queue counts, so that a request that waited too long fails, unexecuted, while its client still waits. A limit on requests a
-      // second, or on the age of the queue, would stop reading from the connection instead, since drivers of ours do not ask for errors at
-      // overload: their clients would time out, and not know what happened.
+      // Count queue time, so that a late request fails without executing while the client is still waiting. A rate or
+      // queue-age limit would apply backpressure instead, because our driver does not request overload errors. Clients
+      // would then time out with an unknown outcome.
       cql_start_time: 'QUEUE',
       native_transport_timeout: `${QUEUED_MS_MAX}ms`,
     },
@@ -192,14 +194,13 @@ function transport({ sizing: { processors } }: RingNodeDescription): YamlSection
 
 function work({ sizing: { processors } }: RingNodeDescription): YamlSection {
   return {
-    comment:
-      'How much is done at once. Conditional writes hold a writer for as long as they last, so that there are twice the usual.',
+    comment: 'Concurrency. An LWT occupies a write thread until it finishes, so there are twice the usual number.',
     settings: {
       concurrent_reads: 16 * processors,
       concurrent_writes: 16 * processors,
       concurrent_counter_writes: processors,
       concurrent_compactors: Math.max(1, Math.floor(processors / 2)),
-      // Half of what the smallest volume gives.
+      // Half the throughput of the smallest volume.
       compaction_throughput: '64MiB/s',
       stream_throughput_outbound: '24MiB/s',
       inter_dc_stream_throughput_outbound: '24MiB/s',
@@ -209,17 +210,18 @@ function work({ sizing: { processors } }: RingNodeDescription): YamlSection {
 
 function absentNodes({ hintWindowMs, sizing: { quickStart } }: RingNodeDescription): YamlSection {
   return {
-    comment: 'What is kept for nodes that are away, and how fast they get it. Who is away for longer needs a repair.',
+    comment: 'Hinted handoff. A node that is down for longer than the hint window needs a repair.',
     settings: {
-      // A node counts as down after 12 s of silence, the least that Cassandra allows, not 20: links on one machine lose nothing.
+      // Mark a node down after 12 s, Cassandra's minimum, instead of 20 s. Loopback connections lose no packets.
       ...(quickStart ? { phi_convict_threshold: 5 } : {}),
       hinted_handoff_enabled: true,
       max_hint_window: `${hintWindowMs}ms`,
-      // The window counts from when a node went, also over restarts of this one.
+      // Measure the hint window from when the peer went down, even across restarts of this node.
       hint_window_persistent_enabled: true,
       max_hints_size_per_host: quickStart ? '256MiB' : '4GiB',
       hints_flush_period: '1000ms',
-      // Divided by the number of other nodes. Of six, each sends a node that comes back 1.3 MiB/s: the most that it keeps for it takes 51 minutes.
+      // Cassandra divides this by the number of peers. With six, each sends 1.3 MiB/s and replays a full hint store in
+      // 51 minutes.
       hinted_handoff_throttle: '8192KiB',
       max_hints_delivery_threads: 6,
     },
@@ -227,23 +229,23 @@ function absentNodes({ hintWindowMs, sizing: { quickStart } }: RingNodeDescripti
 }
 
 /**
- * Each node repairs its own part of the ring, three times within the ten days after which deletions are forgotten: a round fails while a
- * node is away, and its parts are tried again in the next round.
+ * Each node repairs its primary ranges three times within the ten-day tombstone grace period. A round fails while a
+ * node is down, and the next round retries the failed ranges.
  */
 function repairs({ sizing: { quickStart } }: RingNodeDescription): YamlSection {
   return {
-    comment: 'Cassandra compares the replicas of all rows by a schedule of its own, and gives each what it missed.',
+    comment: 'Scheduled full repairs.',
     settings: {
       auto_repair: {
         enabled: true,
-        // Tests ask for a repair when they want one: most of them need rows that a node lacks to stay missing.
+        // Tests trigger repairs explicitly, because most of them need missing rows to stay missing.
         ...(quickStart ? { repair_check_interval: '5s', repair_task_min_duration: '0s' } : {}),
         repair_type_overrides: {
           full: {
             enabled: !quickStart,
             min_repair_interval: REPAIRS_EVERY,
             ...(quickStart ? { initial_scheduler_delay: '0s' } : {}),
-            // One node at a time, one range at a time: clients go on meanwhile.
+            // Repair one node and one range at a time, to limit the impact on clients.
             parallel_repair_count: 1,
             parallel_repair_percentage: 0,
             number_of_repair_threads: 1,
@@ -256,11 +258,11 @@ function repairs({ sizing: { quickStart } }: RingNodeDescription): YamlSection {
 
 function conditionalWrites(): YamlSection {
   return {
-    comment: 'Conditional writes: two round trips.',
+    comment: 'Lightweight transactions. Paxos v2 needs two round trips.',
     settings: {
       paxos_variant: 'v2',
-      // Who accepted what is forgotten after ten days, the grace period of the tables: each node's daily repair of decisions has written it to a
-      // majority before. `repaired` would keep it until such a repair, and grow while those fail; there is no way back from it to `legacy`.
+      // Paxos state expires after the ten-day grace period. The daily Paxos repair commits it to a quorum before then.
+      // With `repaired`, the state would grow while repairs fail, and there is no way back to `legacy`.
       paxos_state_purging: 'legacy',
     },
   };
@@ -268,7 +270,7 @@ function conditionalWrites(): YamlSection {
 
 function guards(): YamlSection {
   return {
-    comment: 'What nobody may do but the superuser, since it would hurt all.',
+    comment: 'Guardrails against operations that would harm the cluster. Superusers are exempt.',
     settings: {
       user_timestamps_enabled: true,
       maximum_timestamp_warn_threshold: TIMESTAMP_AHEAD_WARN,
@@ -287,8 +289,9 @@ function guards(): YamlSection {
       unlogged_batch_across_partitions_warn_threshold: 1,
       column_value_size_warn_threshold: '256KiB',
       column_value_size_fail_threshold: '1MiB',
-      // No limit for full disks: each row has a replica on every node of a small ring, so one full node, even one that is down since, would have all
-      // regions refuse all plain writes. Without a limit it leaves the ring when nothing fits any more, and the others are a quorum.
+      // There is no disk usage guardrail. In a small cluster every node replicates every row, so one full node, even if
+      // it is down, would make all regions reject non-LWT writes. Without the guardrail, the full node exits and the
+      // others still form a quorum.
     },
   };
 }

@@ -1,4 +1,4 @@
-/** Whether a ring node may start on the volume that it was given: its own, mounted, and not away for too long. */
+/** Startup checks for the data volume: it must be mounted, belong to this node, and not be stale. */
 
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, stat } from 'node:fs/promises';
@@ -10,19 +10,19 @@ import { readJoinMode, streamsFirst } from './joining.ts';
 import { awaitsRestore } from './restored.ts';
 
 /**
- * A node that was away for longer may hold rows that were deleted since. Other nodes drop the tombstones after ten days, the grace
- * that tables have by default. One day less, since the returning node must still be repaired.
+ * A node that was down for longer could resurrect deleted rows, because its peers drop tombstones after the default
+ * grace period of ten days. One day is reserved for repairing the node.
  */
 export const AWAY_DAYS_MAX = 9;
 const DAY_MS = 86_400_000;
-/** Clocks of machines differ by milliseconds. The timestamps of a clock this far behind would lose against all stored ones. */
+/** Normal clock skew is milliseconds. With a clock this far behind, new writes would lose to stored ones. */
 const CLOCK_BEHIND_MS_MAX = 3_600_000;
 
 const IDENTITY_FILE = 'ring-node.json';
 const LAST_SEEN_FILE = 'last-seen';
 
 const RENDER = 'cassandra-node configuration render';
-const LET_IN = `look in docs/ring-operation.md what may come back, then run \`${RENDER} --though-away\``;
+const LET_IN = `read in docs/ring-operation.md which data may reappear, then run \`${RENDER} --though-away\``;
 
 const identitySchema = z.strictObject({
   name: z.string(),
@@ -52,7 +52,7 @@ export class StartRefused extends Error {
   }
 }
 
-/** The settings that say which volume it is, and whose. */
+/** The settings that locate the volume and identify its node. */
 export type VolumeConfig = Pick<
   RingNodeConfig,
   | 'RING_NODE_NAME'
@@ -65,18 +65,17 @@ export type VolumeConfig = Pick<
 
 interface VolumeOptions {
   readonly now: number;
-  /** An operator confirms that the rows on a volume without a name are this node's. */
+  /** The operator confirms that the data on a volume without an identity file belongs to this node. */
   readonly claimVolume: boolean;
-  /** An operator confirms that nothing was deleted since, or that deleted rows may come back. */
+  /** The operator confirms that nothing was deleted during the downtime, or accepts that deleted rows may reappear. */
   readonly thoughAway: boolean;
 }
 
 /**
- * Checks the node's volume before its configuration is written, and writes the node's name on a volume that has none.
- * A volume without rows is refused until an operator's command has said how its node joins: Cassandra would make it a member that answers for rows
- * which it never got.
- * @returns for how long the node was away, in ms; 0 for a new one.
- * @throws StartRefused with the remedy.
+ * Validates the volume, and writes the identity file if it is missing. An empty volume is rejected until an operator
+ * command sets a join mode. Otherwise the node would serve reads for data that it does not have.
+ * @returns the node's downtime in ms; 0 for a new node.
+ * @throws StartRefused with instructions.
  */
 export async function takeVolume(
   config: VolumeConfig,
@@ -96,28 +95,28 @@ export async function takeVolume(
   else if (!isNew && !claimVolume)
     throw new StartRefused(
       'UNKNOWN_DATA',
-      `${folder} has rows, and no ${IDENTITY_FILE} that says whose: if they are those of ${own.name} of ${own.cluster}, say so once by \`${RENDER} --claim-volume\``,
+      `${folder} has data but no ${IDENTITY_FILE}: if the data belongs to ${own.name} of ${own.cluster}, run \`${RENDER} --claim-volume\` once`,
     );
   if (await awaitsRestore(folder))
     throw new StartRefused(
       'RESTORED',
-      `${folder} was made of a backup, and ${own.name} would answer with what was ended since: \`picl-idp ring restore\` lets it start`,
+      `${folder} was created from a backup, so ${own.name} would serve stale data: run \`picl-idp ring restore\` to start it`,
     );
   if (isEmpty && (await readJoinMode(folder)) === undefined)
     throw new StartRefused(
       'NO_ROWS',
-      `${folder} has no rows, and ${own.name} would answer for them all the same: a new ring begins by \`picl-idp cluster init\`; \`picl-idp ring replace\` fills the volume of a node that lost its own, \`picl-idp ring add\` that of a new node`,
+      `${folder} is empty, so ${own.name} would serve reads without data: run \`picl-idp cluster init\` for a new cluster, \`picl-idp ring replace\` for a node that lost its volume, or \`picl-idp ring add\` for a new node`,
     );
   const awayMs = isNew ? 0 : await timeAway(folder, { now, name: own.name, thoughAway });
-  // For a new node, and one that an operator let in. Later, the minute report renews this time.
-  // Written before the name: a crash may come between the two, and a volume with a name but no time is refused.
+  // The health service updates this timestamp every minute from here on. Write it before the identity file: after a
+  // crash between the two writes, a volume with an identity but no timestamp would be rejected.
   if (isNew || thoughAway) await markSeen(folder, now);
   if (found === undefined)
     await writeConfiguration(folder, [{ name: IDENTITY_FILE, text: `${JSON.stringify(own, null, 2)}\n` }]);
   return awayMs;
 }
 
-/** The node's data folder, mounted where it must be. @throws StartRefused */
+/** Returns the data directory. @throws StartRefused if it must be a mount point and is not. */
 export async function openVolume(config: VolumeConfig): Promise<string> {
   const folder = config.RING_NODE_DATA_FOLDER;
   if (config.RING_NODE_VOLUME === 'mounted') await requireMounted(folder);
@@ -125,18 +124,21 @@ export async function openVolume(config: VolumeConfig): Promise<string> {
   return folder;
 }
 
-/** Records on the volume that the node was well. @param now in ms. */
+/** Records on the volume when the node was last a cluster member. @param now in ms. */
 export async function markSeen(dataFolder: string, now: number): Promise<void> {
   await writeConfiguration(dataFolder, [{ name: LAST_SEEN_FILE, text: `${new Date(now).toISOString()}\n` }]);
 }
 
-/** @returns in ms; 0 for a volume that does not have all rows of a member yet. */
+/** @returns the last-seen time in ms, or 0 if the volume is empty or still streaming. */
 export async function lastMemberAt(dataFolder: string): Promise<number> {
   if (!(await hasRows(dataFolder)) || streamsFirst(await readJoinMode(dataFolder))) return 0;
   return Date.parse((await readIfThere(join(dataFolder, LAST_SEEN_FILE)))?.trim() ?? '') || 0;
 }
 
-/** Whether a folder is a volume of its own. Devices are compared, since a unit's sandbox makes a mount of a plain folder too. */
+/**
+ * Whether a directory is on a separate device. The mount table cannot tell, because the systemd sandbox also
+ * bind-mounts plain directories.
+ */
 export async function isMounted(folder: string): Promise<boolean> {
   const [own, parent] = await Promise.all([stat(folder).catch(() => undefined), stat(dirname(folder))]);
   return own !== undefined && own.dev !== parent.dev;
@@ -146,7 +148,7 @@ async function requireMounted(folder: string): Promise<void> {
   if (await isMounted(folder)) return;
   throw new StartRefused(
     'NOT_MOUNTED',
-    `${folder} must be a mounted volume, got ${existsSync(folder) ? 'a folder of the machine’s own disk' : 'nothing'}: see why picl-idp-attach.service did not mount it`,
+    `${folder} must be a mounted volume, got ${existsSync(folder) ? 'a directory on the root disk' : 'nothing'}: check why picl-idp-attach.service did not mount it`,
   );
 }
 
@@ -159,7 +161,7 @@ async function readIdentity(folder: string): Promise<VolumeIdentity | undefined>
   } catch {
     throw new StartRefused(
       'UNREADABLE',
-      `${path} does not say whose volume this is: look whose rows it has, remove the file, and run \`${RENDER} --claim-volume\``,
+      `${path} is invalid: verify which node the data belongs to, remove the file, and run \`${RENDER} --claim-volume\``,
     );
   }
 }
@@ -171,11 +173,11 @@ function requireSame(folder: string, found: VolumeIdentity, own: VolumeIdentity)
   const texts = different.map((name) => `${name} ${found[name]}, allowed: ${own[name]}`).join('; ');
   throw new StartRefused(
     'OTHER_NODE',
-    `${folder} is the volume of another ring node: ${texts}. Give this node its own volume; data centre and rack of a node never change`,
+    `${folder} belongs to another Cassandra node: ${texts}. Attach the correct volume; a node's data center and rack never change`,
   );
 }
 
-/** Whether Cassandra has ever begun to write on a volume. */
+/** Whether Cassandra has ever written to the volume. */
 export async function hasRows(folder: string): Promise<boolean> {
   try {
     return (await readdir(join(folder, 'data'))).length > 0;
@@ -192,22 +194,22 @@ async function timeAway(
   const path = join(folder, LAST_SEEN_FILE);
   const text = await readIfThere(path);
   const seenAt = Date.parse(text?.trim() ?? '');
-  // Checked first: with a wrong clock, the time that the node was away is unknown.
+  // Check the clock first, because the downtime is computed from it.
   if (seenAt - now > CLOCK_BEHIND_MS_MAX)
     throw new StartRefused(
       'CLOCK_BEHIND',
-      `${name} was well at ${new Date(seenAt).toISOString()}, and this machine’s clock says ${new Date(now).toISOString()}: set the clock (chronyc makestep) before it writes rows; if it was the other time that was wrong, remove ${path} and run \`${RENDER} --though-away\``,
+      `${name} was last up at ${new Date(seenAt).toISOString()}, but the system time is ${new Date(now).toISOString()}: correct the clock (chronyc makestep); if the recorded time is wrong instead, remove ${path} and run \`${RENDER} --though-away\``,
     );
   if (thoughAway) return Number.isNaN(seenAt) ? 0 : Math.max(0, now - seenAt);
   if (Number.isNaN(seenAt))
     throw new StartRefused(
       'UNREADABLE',
-      `${path} does not say when ${name} was last well: unless it was within ${AWAY_DAYS_MAX} days, its rows may bring back what was deleted since: ${LET_IN}`,
+      `${path} does not record when ${name} was last up: if that was more than ${AWAY_DAYS_MAX} days ago, the node may resurrect deleted data: ${LET_IN}`,
     );
   if (now - seenAt > AWAY_DAYS_MAX * DAY_MS)
     throw new StartRefused(
       'AWAY_TOO_LONG',
-      `${name} was last well at ${new Date(seenAt).toISOString()}, more than ${AWAY_DAYS_MAX} days ago: its rows may bring back what was deleted since: ${LET_IN}`,
+      `${name} was last up at ${new Date(seenAt).toISOString()}, more than ${AWAY_DAYS_MAX} days ago, and may resurrect deleted data: ${LET_IN}`,
     );
   return Math.max(0, now - seenAt);
 }

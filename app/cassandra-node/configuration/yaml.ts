@@ -11,13 +11,13 @@ export interface YamlSection {
   readonly settings: YamlMap;
 }
 
-/** Words that YAML reads as text without quotes; other text is quoted. */
+/** Strings that need no quotes in YAML. */
 const PLAIN = /^[A-Za-z/][\w./-]*$/;
 const RESERVED = /^(true|false|yes|no|on|off|null|y|n)$/i;
-/** A number with its unit, as `1500ms`. */
+/** A number with a unit, such as `1500ms`. */
 const QUANTITY = /^\d+(ms|s|m|h|d|KiB|MiB|GiB)(\/s)?$/;
 
-/** @returns the text of a file. */
+/** Serializes the sections below a comment header. */
 export function writeYaml(heading: readonly string[], sections: readonly YamlSection[]): string {
   const parts = sections.map(({ comment, settings }) => [`# ${comment}`, ...mapLines(settings, '')]);
   return `${[heading.map((line) => `# ${line}`), ...parts].map((lines) => lines.join('\n')).join('\n\n')}\n`;
@@ -46,8 +46,8 @@ function scalar(value: string | number | boolean): string {
 }
 
 /**
- * Reads each setting's text by its whole name, for example `client_encryption_options.enabled`. Made for files that `writeYaml` wrote and
- * somebody changed since: what is no line of this form counts to the setting before it.
+ * Returns each setting's raw value by its dotted path, for example `client_encryption_options.enabled`. The input is
+ * `writeYaml` output, possibly edited by hand. An unrecognized line is appended to the previous setting.
  */
 export function yamlSettings(text: string): ReadonlyMap<string, string> {
   const settings = new Map<string, string>();

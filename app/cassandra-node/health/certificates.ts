@@ -1,4 +1,4 @@
-/** The certificates that a ring node uses: when each ends, and which authorities it trusts. */
+/** Reads the expiry dates and fingerprints of a node's certificates and trusted CAs. */
 
 import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -10,21 +10,21 @@ import { PEM_FILES } from '../configuration/settings.ts';
 const DAY_MS = 86_400_000;
 
 const usedCertificate = z.object({
-  /** ISO 8601 */
+  /** Expiry time, in ISO 8601. */
   until: z.string(),
   /** SHA-256, as `openssl x509 -fingerprint -sha256` prints it. */
   fingerprint: z.string(),
 });
 const usedFor = z.object({ own: usedCertificate, authorities: z.array(usedCertificate) });
 
-/** For connections with other nodes, and for those of clients. */
+/** The certificates for internode and client connections. */
 export const usedCertificates = z.object({ internode: usedFor, clients: usedFor });
 export type UsedCertificates = z.infer<typeof usedCertificates>;
 
 /**
- * Reads the files that Cassandra has its certificates from.
- * @param folder the configuration folder.
- * @throws Error when a file is not there or has no certificate.
+ * Reads Cassandra's PEM files.
+ * @param folder the configuration directory.
+ * @throws Error if a file is missing or contains no certificate.
  */
 export async function readUsedCertificates(folder: string): Promise<UsedCertificates> {
   const read = async (name: string) => {
@@ -47,19 +47,19 @@ function described({ validToDate, fingerprint256 }: X509Certificate): z.infer<ty
   return { until: validToDate.toISOString(), fingerprint: fingerprint256 };
 }
 
-/** When a node's own certificates end, by whom they are shown to: ISO 8601. */
+/** Expiry times of the node's two certificates, in ISO 8601. */
 export type CertificateEnds = Readonly<Record<'internode' | 'clients', string>>;
 
 export function endsOf({ internode, clients }: UsedCertificates): CertificateEnds {
   return { internode: internode.own.until, clients: clients.own.until };
 }
 
-/** @returns whole days until the first of them ends; below 0 once it has ended. */
+/** @returns full days until the first certificate expires; negative once it has expired. */
 export function daysLeft(ends: CertificateEnds, now: number): number {
   return Math.floor((Math.min(...Object.values(ends).map((end) => Date.parse(end))) - now) / DAY_MS);
 }
 
-/** As `daysLeft`, for the files in a configuration folder. */
+/** Applies `daysLeft` to the files in a configuration directory. */
 export async function readCertificateDays(folder: string, now: number): Promise<number> {
   return daysLeft(endsOf(await readUsedCertificates(folder)), now);
 }

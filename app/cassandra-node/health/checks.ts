@@ -1,27 +1,27 @@
-/** The checks of a ring node: it is well when all of them are. */
+/** Health checks of a Cassandra node. The node is healthy if all of them pass. */
 
 import type { RingNodeConfig } from '../config.ts';
 import { ManagementError } from '../management/client.ts';
 import type { OwnState } from './node-view.ts';
 import type { VolumeState } from './volume.ts';
 
-/** Above it Cassandra itself refuses writes, and has no room left to compact. */
+/** Above this disk usage, Cassandra has no space left for compaction. */
 const USED_PERCENT_MAX = 90;
 
 export interface Check {
   readonly check: string;
   readonly well: boolean;
-  /** What was found instead. */
+  /** Why the check failed. */
   readonly why?: string;
 }
 
-/** A value that was read, or the error of reading it. */
+/** A value, or the error that occurred while reading it. */
 export type Found<Value> = { readonly value: Value } | { readonly error: unknown };
 
 export interface Findings {
   readonly cassandra: Found<OwnState>;
   readonly volume: Found<VolumeState>;
-  /** Names of configuration files that are not as they should be. */
+  /** Names of drifted configuration files. */
   readonly drift: Found<readonly string[]>;
   /** Has no value on a host without an attached interface. */
   readonly routing: Found<{ readonly problem: string | undefined } | undefined>;
@@ -106,7 +106,7 @@ function unwell(check: string, why: unknown): Check {
   return { check, well: false, why: reason(why) };
 }
 
-/** An error as text for people. */
+/** Formats an error for display. */
 export function reason(error: unknown): string {
   if (error instanceof ManagementError && error.code === 'REFUSED') return `it may still start: ${error.message}`;
   return error instanceof Error ? error.message : String(error);

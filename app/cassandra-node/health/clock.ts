@@ -1,10 +1,10 @@
-/** How far the machine's clock is off, as chrony measures it. */
+/** Reads the system clock's offset from chrony. */
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
 const CHRONYC_MS_MAX = 1000;
-/** Field of the line that `chronyc -c tracking` prints, counted from 0. */
+/** Zero-based field positions in the output of `chronyc -c tracking`. */
 const OFFSET_FIELD = 4;
 const LEAP_FIELD = 13;
 const FIELDS = 14;
@@ -12,10 +12,9 @@ const NOT_SYNCHRONISED = 'Not synchronised';
 
 const run = promisify(execFile);
 
-/** Milliseconds ahead or behind, or why they are not known. */
+/** The absolute offset, or the reason why it is unknown. */
 export type ClockOffset = { readonly offsetMs: number } | { readonly offsetMs: null; readonly why: string };
 
-/** Asks the machine's chrony. */
 export async function readClockOffset(): Promise<ClockOffset> {
   try {
     const { stdout } = await run('chronyc', ['-n', '-c', 'tracking'], { timeout: CHRONYC_MS_MAX, encoding: 'utf8' });
@@ -26,7 +25,7 @@ export async function readClockOffset(): Promise<ClockOffset> {
   }
 }
 
-/** @param tracking what `chronyc -c tracking` prints. */
+/** @param tracking the output of `chronyc -c tracking`. */
 export function clockOffset(tracking: string): ClockOffset {
   const fields = tracking.trim().split(',');
   const seconds = Number(fields[OFFSET_FIELD]);

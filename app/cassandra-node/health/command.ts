@@ -1,4 +1,4 @@
-/** `cassandra-node health`: reports the state of the node on this machine, for as long as that runs. */
+/** `cassandra-node health`: a long-running service that serves health checks, logs metrics and tracks repairs. */
 
 import { Command } from 'commander';
 import { runService } from '../../platform/lifecycle.ts';
@@ -14,7 +14,7 @@ import { createHealthServer } from './server.ts';
 
 export function healthCommand({ now }: { readonly now: () => number }): Command {
   return new Command('health')
-    .description("Answers at the node's address whether it is well, and logs its figures each minute.")
+    .description("Serves health checks on the node's address, and logs metrics every minute.")
     .action(() =>
       runService({ name: 'ring-node', logLevel: undefined, start: (context) => startHealth(context, now) }),
     );
@@ -40,7 +40,7 @@ async function startHealth(
     },
   });
   const endKeeping = eachMinute(createRepairKeeper({ management, address: host, dataFolder: folder, log, now }), {
-    onError: (error) => log.error({ err: error }, 'repairs could not be looked after'),
+    onError: (error) => log.error({ err: error }, 'repair scheduling failed'),
   });
   return {
     stop: async () => {

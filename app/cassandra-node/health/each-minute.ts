@@ -1,4 +1,4 @@
-/** Work that a ring node's program does each minute for as long as it runs. */
+/** Runs a periodic task without overlapping runs. */
 
 const MINUTE_MS = 60_000;
 
@@ -8,7 +8,10 @@ interface EachMinuteOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** Does it at once, and then each minute; skips a minute while it still runs. @returns the function that ends it. */
+/**
+ * Runs `work` immediately and then every minute, skipping a tick if it is still running. @returns a function that stops
+ * the timer.
+ */
 export function eachMinute(work: () => Promise<void>, { everyMs = MINUTE_MS, onError }: EachMinuteOptions): () => void {
   let open = false;
   const minute = () => {

@@ -1,4 +1,4 @@
-/** The figures of a ring node that monitoring needs: of Cassandra, its volume and its machine. */
+/** Collects a node's metrics from Cassandra, the data volume and the host. */
 
 import { loadavg } from 'node:os';
 import * as z from 'zod';
@@ -27,11 +27,11 @@ interface CassandraFigures {
   readonly pendingCompactions: number;
   /** Since Cassandra started. */
   readonly droppedMutations: number;
-  /** Hints being written now, and all since Cassandra started; those that were not kept, by the nodes that miss the writes. */
+  /** Hints in flight, total hints since Cassandra started, and dropped hints by target node. */
   readonly hints: { readonly inProgress: number; readonly total: number; readonly notKept: CountsByNode };
-  /** For how long messages of each data centre are on their way here. */
+  /** Internode message latency, by source data center. */
   readonly messageMs: DelaysByDataCentre;
-  /** Rows of this node on its volume. */
+  /** Size of the node's data on disk. */
   readonly loadBytes: number;
   readonly heap: { readonly usedBytes: number; readonly maxBytes: number };
 }
@@ -65,21 +65,21 @@ export async function readCassandraFigures(management: ManagementClient): Promis
   };
 }
 
-/** A figure is null when it is not known; `unknown` says why. */
+/** A metric is null if it could not be read, and `unknown` then holds the reason. */
 export interface Figures {
   readonly node: string;
   readonly dataCentre: string;
   readonly cassandra: CassandraFigures | null;
   readonly volume: VolumeState | null;
-  /** Writes that wait for nodes that are away. */
+  /** Size of the hints stored for nodes that are down. */
   readonly storedHintBytes: number | null;
-  /** Whole days until the first of the node's own certificates ends. */
+  /** Full days until the first of the node's certificates expires. */
   readonly certificateDays: number | null;
   readonly certificateEnds: CertificateEnds | null;
-  /** When the node last repaired its share of the ring. */
+  /** When the node last repaired its primary ranges. */
   readonly repairs: RepairFigures | null;
   readonly clockOffsetMs: number | null;
-  /** Processes that run or wait to run, over the last minute. */
+  /** One-minute load average. */
   readonly machineLoad: number;
   readonly unknown: Readonly<Record<string, string>>;
 }
@@ -93,7 +93,7 @@ interface FoundFigures {
   readonly clock: ClockOffset;
 }
 
-/** Combines the figures that could be read, with the reasons for those that could not. */
+/** Combines the metrics that were read with the errors of those that were not. */
 export function figuresOf(
   node: { readonly name: string; readonly dataCentre: string; readonly now: number },
   { cassandra, volume, storedHintBytes, certificateEnds, repairs, clock }: FoundFigures,

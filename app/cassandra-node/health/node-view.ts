@@ -1,9 +1,12 @@
-/** A ring node's own view of itself and the ring. Cassandra answers from memory, so that an answer never waits for a node that is away. */
+/**
+ * JMX reads of a node's view of itself and the cluster. Cassandra serves them from memory, so they never wait for a
+ * node that is down.
+ */
 
 import * as z from 'zod';
 import { reads } from '../management/client.ts';
 
-/** Nodes of a ring, those of other regions among them: far above all that we run. */
+/** Upper bound on the cluster size across all regions, far above any planned size. */
 const NODES_MAX = 256;
 const addresses = z.array(z.string()).max(NODES_MAX);
 
@@ -23,12 +26,12 @@ export const ownState = reads('org.apache.cassandra.db:type=StorageService', {
 });
 export type OwnState = z.infer<typeof ownState.answer>;
 
-/** Whether the node takes part in its ring, so that others send it writes. */
+/** Whether the node has joined and is gossiping, so that peers send it writes. */
 export function isMember({ OperationMode, Joined, GossipRunning }: OwnState): boolean {
   return OperationMode === 'NORMAL' && Joined && GossipRunning;
 }
 
-/** Gossip state of every node, including nodes that left the ring days ago. */
+/** Gossip state of every node, including nodes that left the cluster days ago. */
 export const gossip = reads('org.apache.cassandra.net:type=FailureDetector', {
   AllEndpointStates: z.string().transform(gossipedStates),
 });
@@ -51,7 +54,7 @@ function gossipedStates(text: string): ReadonlyMap<string, ReadonlyMap<string, s
   return nodes;
 }
 
-/** Members that are away. Cassandra counts those that left for good among them, for three days. */
+/** Returns the members that are down. Excludes removed nodes, which Cassandra lists as unreachable for three days. */
 export function awayNodes(own: OwnState, gossiped: GossipedStates): readonly string[] {
   const hasLeft = (address: string) => {
     const states = gossiped.get(address);
@@ -60,10 +63,10 @@ export function awayNodes(own: OwnState, gossiped: GossipedStates): readonly str
   return own.UnreachableNodes.filter((address) => !hasLeft(address));
 }
 
-/** By data centre, then by address, in the letters of `nodetool status`: U or D for up or down, then N, L, J or M. */
+/** States by data center and address, as in `nodetool status`: U (up) or D (down), then N, L, J or M. */
 export type NodeStates = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-/** The members of the ring. */
+/** Returns the state of every cluster member. */
 export function nodeStates(own: OwnState, gossiped: GossipedStates): NodeStates {
   const states: Record<string, Record<string, string>> = {};
   const add = (address: string, letter: 'U' | 'D') => {
@@ -82,7 +85,7 @@ function movementOf({ JoiningNodes, LeavingNodes, MovingNodes }: OwnState, addre
   return MovingNodes.includes(address) ? 'M' : 'N';
 }
 
-/** Which live nodes have which version of the schema: one version is agreement. */
+/** Groups live nodes by schema version. A single group means that the schema is in agreement. */
 export function schemaVersions(own: OwnState, gossiped: GossipedStates): Readonly<Record<string, readonly string[]>> {
   const versions: Record<string, string[]> = {};
   for (const address of own.LiveNodes) {

@@ -1,4 +1,4 @@
-/** Observes a ring node: its checks and its figures, each computed at most once a second and in bounded time. */
+/** Computes a node's health and metrics, each with a timeout and at most once per second. */
 
 import { join } from 'node:path';
 import { once, oneAtATime } from '../../platform/bounded-calls.ts';
@@ -16,20 +16,20 @@ import { isMember, ownState } from './node-view.ts';
 import { hintBytes, readVolumeState } from './volume.ts';
 
 const EVERY_MS = 1000;
-/** The check for drift reads all configuration files, which change once in months. */
+/** The drift check reads every configuration file, and these rarely change. */
 const DRIFT_EVERY_MS = 10_000;
 /** A volume slower than this delays clients too. */
 const FILES_MS_MAX = 1500;
 /** The routing check starts `ip` four times. */
 const ROUTING_EVERY_MS = 5000;
 const ROUTING_MS_MAX = 3500;
-/** Longer than the timeout of each part. */
+/** Longer than each individual timeout. */
 const READ_MS_MAX = 4000;
 
 export interface Health {
   readonly node: string;
   readonly well: boolean;
-  /** Whether Cassandra takes part in its ring now, well or not. */
+  /** Whether Cassandra is currently a cluster member, even if it is unhealthy. */
   readonly member: boolean;
   readonly checks: readonly Check[];
 }

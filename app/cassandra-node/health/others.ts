@@ -1,4 +1,4 @@
-/** What Cassandra counts and measures by other nodes and regions, each under a name that it makes when there is something to tell. */
+/** Reads Cassandra's per-peer and per-data-center metrics. Cassandra registers these MBeans on first use. */
 
 import * as z from 'zod';
 import { type ManagementClient, ManagementError, type Question } from '../management/client.ts';
@@ -14,18 +14,21 @@ const delays = readsEach(`${METRICS}:type=Messaging,name=*-Latency`, {
   '99thPercentile': microseconds,
 });
 
-/** Counts by a node's address. */
+/** Counts by node address. */
 export type CountsByNode = Readonly<Record<string, number>>;
 
-/** Milliseconds by data centre. */
+/** Latency in milliseconds, by data center. */
 export type DelaysByDataCentre = Readonly<Record<string, { readonly p50: number; readonly p99: number }>>;
 
-/** Writes that nodes have missed for good, since they were away for longer than hints are kept; since Cassandra started. @throws ManagementError */
+/**
+ * Returns the hints dropped since startup because a peer was down for longer than the hint window. @throws
+ * ManagementError
+ */
 export async function readHintsNotKept(management: ManagementClient): Promise<CountsByNode> {
   const counted = await askEach(management, hints);
   return Object.fromEntries(
     Object.entries(counted).flatMap(([bean, { Count: missed }]) => {
-      // The address is written `/10.20.40.20.7000`, perhaps after a name.
+      // The address has the form `/10.20.40.20.7000`, optionally preceded by a host name.
       const address = /\bname=Hints_not_stored-[^/,]*\/([\d.]+)\.\d+(?:,|$)/.exec(bean)?.[1];
       return address === undefined ? [] : [[address, missed]];
     }),
@@ -33,8 +36,8 @@ export async function readHintsNotKept(management: ManagementClient): Promise<Co
 }
 
 /**
- * For how long messages from each data centre were on their way here, in the last minutes. A write of another region is a message, and can
- * be read as soon as it is here. Clocks that differ change the result by as much.
+ * Returns the recent one-way message latency from each data center. This approximates replication lag, because a write
+ * is readable as soon as it arrives. Clock skew adds directly to the result.
  * @throws ManagementError
  */
 export async function readMessageDelays(management: ManagementClient): Promise<DelaysByDataCentre> {
@@ -48,9 +51,8 @@ export async function readMessageDelays(management: ManagementClient): Promise<D
 }
 
 /**
- * Finds how much counts have grown.
- * @returns a function of the counts: what each has more than at the call before. Those of the first call were told by whoever ran before; a
- * count that fell began anew with Cassandra.
+ * Returns a function that converts cumulative counters to increases since its previous call. The first call sets the
+ * baseline, because the previous process already reported those counts. A decrease means that Cassandra restarted.
  */
 export function createGrowth(): (counts: CountsByNode) => CountsByNode {
   let before: CountsByNode | undefined;
@@ -75,13 +77,13 @@ async function askEach<Values>(
     const [values] = await management.ask(question);
     return values;
   } catch (error) {
-    // There is no bean of the pattern yet.
+    // No MBean matches the pattern yet.
     if (error instanceof ManagementError && error.code === 'REFUSED') return {};
     throw error;
   }
 }
 
-/** Attributes of all beans of a pattern, by the beans' names. */
+/** Builds a request for attributes of all MBeans that match a pattern. The result is keyed by MBean name. */
 function readsEach<Shape extends z.ZodRawShape>(
   mbean: string,
   attributes: Shape,

@@ -1,4 +1,4 @@
-/** A ring node's own view, read once: `cluster init` waits for it. */
+/** Reads a node's status over JMX. Operator commands such as `cluster init` poll it. */
 
 import * as z from 'zod';
 import { executes, type ManagementClient, reads } from '../management/client.ts';
@@ -6,26 +6,26 @@ import { awayNodes, gossip, ownState, schemaVersions } from './node-view.ts';
 
 const addresses = z.array(z.string()).readonly();
 
-/** What a ring node says of itself and of the others. */
+/** A node's view of itself and its peers. */
 export const nodeStatus = z
   .object({
     name: z.string(),
     hostId: z.string(),
-    /** NORMAL, once the node is a member of the ring and serves. */
+    /** NORMAL once the node has joined the cluster. */
     operationMode: z.string(),
-    /** Addresses of the nodes that it sees up, its own among them. */
+    /** Addresses of the nodes that this node sees as up, including itself. */
     live: addresses,
     unreachable: addresses,
-    /** For how long it has not heard of each unreachable node, in ms, by address; at most since its own start. */
+    /** Downtime of each unreachable node by address, capped at this node's uptime. */
     awayMs: z.record(z.string(), z.number()).readonly(),
     joining: addresses,
-    /** Addresses of all members of the ring, up or down. */
+    /** Addresses of all cluster members, up or down. */
     members: addresses,
-    /** Of all members, by address. Older releases do not say. */
+    /** Host IDs by address. Older releases omit this field. */
     hostIds: z.record(z.string(), z.string()).readonly().optional(),
-    /** All keyspaces, also Cassandra's own. */
+    /** All keyspaces, including the system keyspaces. */
     keyspaces: z.array(z.string()).readonly(),
-    /** Addresses of live nodes by their version: one version is agreement. */
+    /** Addresses of live nodes by schema version. A single entry means agreement. */
     schemaVersions: z.record(z.string(), addresses).readonly(),
     nativeTransport: z.boolean(),
     releaseVersion: z.string(),
@@ -38,7 +38,7 @@ const ring = reads('org.apache.cassandra.db:type=StorageService', {
   Keyspaces: z.array(z.string()),
 });
 
-/** @throws ManagementError, as long as Cassandra does not answer. */
+/** @throws ManagementError if Cassandra does not respond. */
 export async function readStatus(management: ManagementClient, name: string): Promise<NodeStatus> {
   const [own, { AllEndpointStates: gossiped }, { EndpointToHostId: hostIds, Keyspaces: keyspaces }] =
     await management.ask(ownState, gossip, ring);

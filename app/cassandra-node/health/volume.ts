@@ -1,25 +1,25 @@
-/** A ring node's volume: whether it is mounted and writable, and how full it is. */
+/** Checks that the data volume is mounted and writable, and reads its usage. */
 
 import { open, readdir, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isMounted } from '../configuration/volume.ts';
 
-/** Written and synchronized at each check, to detect a file system that went read-only or a volume that hangs. */
+/** Written and fsynced at each check, to detect a read-only file system or a hung volume. */
 const WRITTEN_FILE = 'written-by-health';
-/** Hint files that are counted at most. Each node that is away has several. */
+/** Maximum number of hint files to count. There are several for each node that is down. */
 const HINT_FILES_MAX = 10_000;
 
 export interface VolumeState {
   readonly mounted: boolean;
   readonly usedBytes: number;
-  /** Free space for programs that are not root's. */
+  /** Space available to non-root users. */
   readonly freeBytes: number;
   readonly usedPercent: number;
 }
 
 /**
- * @param options.mayBeFolder whether the data may be on the machine's own disk, as they never are on a server.
- * @throws Error of the file system when it takes no write.
+ * @param options.mayBeFolder allows data on the root disk. Never set on deployed nodes.
+ * @throws the file system's error if the test write fails.
  */
 export async function readVolumeState(
   folder: string,
@@ -30,7 +30,7 @@ export async function readVolumeState(
   return { mounted, ...(await readUsage(folder)) };
 }
 
-/** How full the volume of a folder is. Writes nothing. */
+/** Reads the usage of the file system that contains the directory, without writing. */
 export async function readUsage(folder: string): Promise<Omit<VolumeState, 'mounted'>> {
   const { blocks, bfree, bavail, bsize } = await statfs(folder);
   const usedBytes = (blocks - bfree) * bsize;
@@ -38,7 +38,7 @@ export async function readUsage(folder: string): Promise<Omit<VolumeState, 'moun
   return { usedBytes, freeBytes, usedPercent: Math.ceil((100 * usedBytes) / (usedBytes + freeBytes)) };
 }
 
-/** Size of the hints on the volume, which are writes for nodes that are away. @returns bytes. */
+/** Returns the total size of the hint files, in bytes. */
 export async function hintBytes(folder: string): Promise<number> {
   const files = await readdir(folder).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return [];
@@ -46,7 +46,7 @@ export async function hintBytes(folder: string): Promise<number> {
   });
   let bytes = 0;
   for (const name of files.slice(0, HINT_FILES_MAX)) {
-    // A hint file that was delivered meanwhile no longer exists.
+    // Cassandra may have delivered and deleted the file since the listing.
     bytes += (await stat(join(folder, name)).catch(() => undefined))?.size ?? 0;
   }
   return bytes;

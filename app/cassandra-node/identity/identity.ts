@@ -1,4 +1,4 @@
-/** Gives a ring node its address, at boot before Cassandra starts: attaches the interface that has it, then sets up its routes. */
+/** Attaches the node's persistent network interface and configures its routes. Runs at boot, before Cassandra. */
 
 import { EC2Client } from '@aws-sdk/client-ec2';
 import { AttachError } from '../../machine/attach-error.ts';
@@ -12,22 +12,22 @@ import { excludeFromNetworkd, writeNodeRoute } from './node-route.ts';
 import { addressInSubnet, ensureRouted, linkOf } from './routing.ts';
 
 const ATTEMPTS_MAX = 4;
-/** Limit of all waits together: the previous machine may still be shutting down. */
+/** Total timeout. The previous instance may still be shutting down. */
 const WAIT_MS_MAX = 600_000;
-/** EC2 counts the calls of all machines of an account together. */
+/** EC2 API rate limits are shared by all instances in the account. */
 const POLL_EVERY_MS = 2000;
 
 export interface IdentityParts {
-  /** May name another metadata service, for tests. */
+  /** Tests can point it at another metadata service. */
   readonly environment: Environment;
   readonly log: Log;
   readonly now: () => number;
 }
 
 /**
- * Takes the node's interface and makes its address work. What is done already stays, so that it may run at every boot, and again after a
- * failure. The node's volume was taken before, by `machine.js attach` and in the same way: traffic follows the address, and must find the
- * data. The machine that has the volume gets the address next, so two machines never wait for each other.
+ * Attaches the interface and routes its address. Idempotent, so it runs at every boot and can be retried.
+ * `machine.js attach` has already attached the volume, so traffic never arrives before the data. This fixed order also
+ * prevents a deadlock between two instances.
  * @throws AttachError
  */
 export async function takeIdentity(config: RingNodeConfig, { environment, log, now }: IdentityParts): Promise<void> {
@@ -36,7 +36,7 @@ export async function takeIdentity(config: RingNodeConfig, { environment, log, n
   log.info({ ...machine, ringNode: config.RING_NODE_NAME }, 'machine known');
 
   const pollOptions = { endsAt: now() + WAIT_MS_MAX, pollEveryMs: POLL_EVERY_MS, now };
-  // A data centre has the name of its region.
+  // Data centers are named after their regions.
   const ec2 = new EC2Client({ region: config.RING_NODE_DATA_CENTRE, maxAttempts: ATTEMPTS_MAX });
   const attaching = attachInterface({ ec2, log }, { tag, address, ...machine }, pollOptions);
   const { id: interfaceId, macAddress } = await attaching.finally(() => ec2.destroy());
@@ -47,7 +47,7 @@ export async function takeIdentity(config: RingNodeConfig, { environment, log, n
   if (subnet === undefined) {
     throw new AttachError(
       'METADATA_UNAVAILABLE',
-      `the instance metadata service did not learn of ${interfaceId} in time`,
+      `timed out waiting for ${interfaceId} to appear in the instance metadata`,
     );
   }
   const own = addressInSubnet(address, subnet);

@@ -1,4 +1,4 @@
-/** Attaches the network interface with the ring node's address, once no other machine has it. */
+/** Attaches the network interface (ENI) that has the Cassandra node's address. */
 
 import {
   AttachNetworkInterfaceCommand,
@@ -18,20 +18,20 @@ const INTERFACE: AttachableKind = {
   ambiguous: 'INTERFACE_AMBIGUOUS',
   notAttached: 'INTERFACE_NOT_ATTACHED',
 };
-/** The machine's first interface, which is deleted with it, has index 0. */
+/** Index 0 is the primary interface, which is deleted with the instance. */
 const DEVICE_INDEX = 1;
 
 interface OwnInterface extends Attachable {
   readonly address: string | undefined;
-  /** For example 02:8f:12:5a:00:01: by it the machine finds the link of the interface. */
+  /** Identifies the interface in the operating system, for example 02:8f:12:5a:00:01. */
   readonly macAddress: string;
 }
 
 /**
- * Attaches the ring node's interface, once nobody else holds it; one that is attached already stays as it is.
- * @param wanted.address the node's address in its settings: another interface may have the tag by mistake.
- * @throws AttachError INTERFACE_NOT_FOUND, INTERFACE_AMBIGUOUS, EC2_REFUSED, INTERFACE_NOT_ATTACHED with who holds it, or
- * INTERFACE_NOT_OURS, before anything is attached.
+ * Waits until the interface is free, then attaches it. Does nothing if it is already attached to this instance.
+ * @param wanted.address the node's configured address, checked in case the wrong interface was tagged.
+ * @throws AttachError INTERFACE_NOT_FOUND, INTERFACE_AMBIGUOUS, EC2_REFUSED, INTERFACE_NOT_ATTACHED (naming the
+ * holder), or INTERFACE_NOT_OURS (before anything is attached).
  */
 export async function attachInterface(
   parts: Ec2Parts,
@@ -46,10 +46,7 @@ export async function attachInterface(
   };
   const check = ({ id, address }: OwnInterface) => {
     if (address === wanted.address) return;
-    throw new AttachError(
-      'INTERFACE_NOT_OURS',
-      `${id} has the address ${address}, the ring node's is ${wanted.address}`,
-    );
+    throw new AttachError('INTERFACE_NOT_OURS', `${id} has the address ${address}, expected ${wanted.address}`);
   };
   const attach: Parameters<typeof attachOwn<OwnInterface>>[1]['attach'] = ({ id }, limits) => {
     const command = { NetworkInterfaceId: id, InstanceId: wanted.instanceId, DeviceIndex: DEVICE_INDEX };
@@ -64,7 +61,7 @@ function ownInterface(one: NetworkInterface): OwnInterface {
     id: NetworkInterfaceId,
     zone: AvailabilityZone,
     state: Status,
-    // For an attachment to something else than an instance, such as a balancer, EC2 names only the owner.
+    // EC2 reports only the owner if the holder is not an instance, for example a load balancer.
     attachments:
       Attachment === undefined
         ? []

@@ -1,4 +1,7 @@
-/** Routing: a ring node's traffic with clients and other ring nodes leaves by the interface that has its address, and no other traffic does. */
+/**
+ * Policy routing that sends Cassandra's client and internode traffic, and nothing else, through the node's persistent
+ * interface.
+ */
 
 import { BlockList } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
@@ -8,19 +11,24 @@ import { command } from '../../machine/command.ts';
 import { type PollOptions, pollUntil } from '../../machine/poll.ts';
 import type { NodeRoute } from './node-route.ts';
 
-/** A table of the node's own, and the priority of the rules that lead there: before the main table's 32,766. */
+/** A dedicated routing table. Its rules take priority over the main table's rule at 32,766. */
 const TABLE = '1000';
 const PRIORITY = '1000';
-/** Bytes of the largest packet that AWS carries from region to region. Machines send larger ones within a network, and may never hear that one was dropped. */
+/**
+ * The inter-region MTU on AWS. Instances use a larger one within a VPC, and oversized packets may be dropped silently.
+ */
 const BETWEEN_REGIONS_BYTES_MAX = 8500;
-/** Stands for a peer in route lookups, which send no packet. Reserved by RFC 5737, so only a default route matches it. */
+/**
+ * A placeholder peer for route lookups, which send no packets. Reserved by RFC 5737, so only a default route matches
+ * it.
+ */
 const ANY_PEER = '192.0.2.1';
 
 interface OwnAddress {
   readonly address: string;
   /** For example `10.20.40.0/26`. */
   readonly subnet: string;
-  /** The subnet's router: AWS gives it the first address after the subnet's own. */
+  /** The VPC router, at the subnet's network address plus one. */
   readonly gateway: string;
 }
 
@@ -32,8 +40,8 @@ const ROUTES = z.array(z.object({ dev: z.string(), prefsrc: z.string().optional(
 const RULES = z.array(z.object({ priority: z.number() }).catchall(z.union([z.string(), z.number()])));
 
 /**
- * What routing needs of an address in its subnet.
- * @throws AttachError INTERFACE_NOT_OURS when the subnet does not hold the address.
+ * Validates the address and derives the subnet's gateway.
+ * @throws AttachError INTERFACE_NOT_OURS if the address is outside the subnet.
  */
 export function addressInSubnet(address: string, subnet: string): OwnAddress {
   const [network = '', prefix = ''] = subnet.split('/');
@@ -41,13 +49,13 @@ export function addressInSubnet(address: string, subnet: string): OwnAddress {
   within.addSubnet(network, Number(prefix));
   if (!within.check(address)) throw new AttachError('INTERFACE_NOT_OURS', `${address} is not in its subnet ${subnet}`);
   const parts = network.split('.');
-  // A subnet begins at an even address, so that the last part is never 255.
+  // A network address is even, so adding one cannot overflow the last octet.
   return { address, subnet, gateway: [...parts.slice(0, 3), Number(parts[3]) + 1].join('.') };
 }
 
 /**
- * Waits until the system shows the interface.
- * @returns its name, for example ens6.
+ * Waits until the kernel lists the interface.
+ * @returns the interface name, for example ens6.
  * @throws AttachError LINK_MISSING.
  */
 export async function linkOf(macAddress: string, pollOptions: PollOptions): Promise<string> {
@@ -62,8 +70,9 @@ export async function findLink(macAddress: string): Promise<string | undefined> 
 }
 
 /**
- * Asks the kernel how it would route the node's traffic, so that it finds a problem whatever its cause. Needs no privileges.
- * @returns what is wrong, or undefined.
+ * Queries the kernel's actual routes for the node's traffic, which detects a problem regardless of its cause. Needs no
+ * privileges.
+ * @returns a description of the problem, or undefined.
  */
 export async function findRoutingProblem({ macAddress, address, storagePort }: NodeRoute): Promise<string | undefined> {
   const link = await findLink(macAddress);
@@ -92,9 +101,9 @@ export async function findRoutingProblem({ macAddress, address, storagePort }: N
 }
 
 /**
- * Gives an interface its address, and routes for traffic from that address. Leaves correct ones as they are, so connections survive.
- * The main table is not changed: the machine's first interface is in the same subnet, and traffic from the machine's other address
- * must not leave here, where AWS drops it.
+ * Assigns the address and adds its routes. Correct entries are left alone, so connections survive.
+ * The main table is unchanged. The primary interface is in the same subnet, and AWS would drop its traffic if it left
+ * through this interface.
  * @throws AttachError COMMAND_FAILED.
  */
 export async function ensureRouted(
@@ -109,13 +118,13 @@ export async function ensureRouted(
   const mtu = Math.min(shown?.mtu ?? BETWEEN_REGIONS_BYTES_MAX, BETWEEN_REGIONS_BYTES_MAX);
   const whole = ['default', 'via', gateway, 'dev', link, 'src', address, 'mtu', String(mtu)];
   await ip('route', 'replace', ...whole, 'table', TABLE);
-  // The rules come last, when the routes that they lead to exist.
+  // Add the rules last, once their routes exist.
   await ensureRules(address, storagePort);
 }
 
 /**
- * An address without its subnet, since the system makes a route in the main table for a subnet. Whatever else gave the interface an address,
- * a DHCP client for example, made one.
+ * Assigns the address as a /32, because a shorter prefix makes the kernel add a subnet route to the main table. Removes
+ * other addresses, such as one from DHCP, for the same reason.
  */
 async function ensureAddress(link: string, address: string): Promise<void> {
   const present = await addressesOf(link);
@@ -134,8 +143,8 @@ async function addressesOf(link: string): Promise<readonly string[]> {
 }
 
 /**
- * One rule for traffic from the node's address, and one for Cassandra's connections to other nodes: it leaves their source address to the
- * system, and the others refuse an address that its certificate does not name.
+ * Adds one rule for traffic from the node's address and one for outgoing internode connections. Cassandra lets the
+ * kernel choose their source address, and peers reject an address that is not in the certificate.
  */
 async function ensureRules(address: string, storagePort: number): Promise<void> {
   const wanted = [
@@ -148,7 +157,7 @@ async function ensureRules(address: string, storagePort: number): Promise<void> 
   const present = RULES.parse(await ipJson('-4', 'rule', 'show', 'priority', PRIORITY));
   const asWanted = wanted.map(({ shown }) => ({ priority: Number(PRIORITY), ...shown, table: TABLE }));
   if (isDeepStrictEqual(new Set(present), new Set(asWanted))) return;
-  // A rule cannot be replaced, and one that is added twice is an error.
+  // Rules cannot be replaced, and adding a duplicate fails.
   for (const _ of present) await ip('-4', 'rule', 'delete', 'priority', PRIORITY);
   for (const { match } of wanted) await ip('-4', 'rule', 'add', ...match, 'lookup', TABLE, 'priority', PRIORITY);
 }

@@ -1,24 +1,24 @@
-/** Questions to Cassandra's management beans, which Jolokia answers over HTTP on the machine's own loopback address. */
+/** JMX client for Cassandra, using the Jolokia HTTP agent on the loopback address. */
 
 import { Pool } from 'undici';
 import * as z from 'zod';
 
 const PATH = '/jolokia/';
-/** The origin that Jolokia requires: a page in a browser on the same machine cannot send it, and is refused. */
+/** The Origin header that Jolokia requires. A web page in a local browser cannot forge it. */
 export const MANAGEMENT_ORIGIN = 'http://cassandra-node';
-/** A paused node must not hold up callers that ask for its state. */
+/** A paused JVM must not block health checks. */
 const TIMEOUT_MS = 2000;
-/** Bytes of an answer: far more than any question here needs, and far less than all beans together would fill. */
+/** Response size limit: far above any request made here, and far below a dump of all MBeans. */
 const ANSWER_BYTES_MAX = 1_048_576;
 const CONNECTIONS_MAX = 2;
 const ASKS_MAX = 16;
 
 type ManagementErrorCode =
-  /** Nobody answers: Cassandra does not run, or stands still. */
+  /** No response: Cassandra is stopped or stalled. */
   | 'UNREACHABLE'
-  /** An error as answer: the bean does not exist (yet), or the operation failed. */
+  /** An error response: the MBean is not registered yet, or the operation failed. */
   | 'REFUSED'
-  /** An answer that this version of Cassandra should not give. */
+  /** A response that does not match the expected schema. */
   | 'UNEXPECTED';
 
 export class ManagementError extends Error {
@@ -30,9 +30,9 @@ export class ManagementError extends Error {
   }
 }
 
-/** A question to Jolokia: the request, and the schema of its answer. */
+/** A Jolokia request and the schema of its result. */
 export interface Question<Answer> {
-  /** Names the bean and what is asked of it, for errors. */
+  /** Describes the request in error messages. */
   readonly about: string;
   readonly request: Readonly<Record<string, unknown>>;
   readonly answer: z.ZodType<Answer>;
@@ -44,15 +44,17 @@ export type Answers<Questions extends readonly Question<unknown>[]> = {
 
 export interface ManagementClient {
   /**
-   * Asks all questions at once.
-   * @returns their answers, in their order.
-   * @throws ManagementError when one is not answered; the others may have been.
+   * Sends the requests as one batch.
+   * @returns the results, in request order.
+   * @throws ManagementError if any request fails. The others may still have been executed.
    */
   ask<const Questions extends readonly Question<unknown>[]>(...questions: Questions): Promise<Answers<Questions>>;
   close(): Promise<void>;
 }
 
-/** Several attributes of a bean, each by its name. @param mbean for example `org.apache.cassandra.db:type=StorageService`. */
+/**
+ * Builds a request that reads MBean attributes. @param mbean for example `org.apache.cassandra.db:type=StorageService`.
+ */
 export function reads<Shape extends z.ZodRawShape>(
   mbean: string,
   attributes: Shape,
@@ -65,7 +67,7 @@ export function reads<Shape extends z.ZodRawShape>(
   };
 }
 
-/** Sets an attribute until Cassandra's next start. Its answer is what the attribute was before. */
+/** Builds a request that sets an attribute until the next restart. The result is the previous value. */
 export function writes(mbean: string, attribute: string, value: string | number | boolean): Question<unknown> {
   return {
     about: `setting ${attribute} of ${mbean}`,
@@ -74,7 +76,10 @@ export function writes(mbean: string, attribute: string, value: string | number 
   };
 }
 
-/** Calls an operation. @param operation with its signature where it is overloaded, for example `getDatacenter(java.lang.String)`. */
+/**
+ * Builds a request that invokes an operation. An overloaded one needs its signature, as in
+ * `getDatacenter(java.lang.String)`.
+ */
 export function executes<Answer>(
   mbean: string,
   { operation, parameters }: { readonly operation: string; readonly parameters: readonly unknown[] },
@@ -94,7 +99,7 @@ const REPLIES = z.array(
   ]),
 );
 
-/** Where Jolokia listens on a ring node's machine: for programs on it alone. */
+/** Returns the URL of the local Jolokia agent. */
 export function managementUrl(port: number): string {
   return `http://127.0.0.1:${port}`;
 }
@@ -104,7 +109,7 @@ export function createManagementClient({
   timeoutMs = TIMEOUT_MS,
 }: {
   readonly url: string;
-  /** Time from a question to its whole answer. @default 2,000 */
+  /** Timeout for the complete response. @default 2,000 */
   readonly timeoutMs?: number;
 }): ManagementClient {
   const pool = new Pool(url, {
@@ -118,7 +123,7 @@ export function createManagementClient({
   let asks = 0;
 
   const send = async (requests: readonly unknown[]): Promise<unknown> => {
-    if (asks >= ASKS_MAX) throw unreachable(`more than ${ASKS_MAX} questions wait`);
+    if (asks >= ASKS_MAX) throw unreachable(`more than ${ASKS_MAX} requests are pending`);
     asks += 1;
     try {
       const { statusCode, body } = await pool.request({
@@ -129,7 +134,7 @@ export function createManagementClient({
         signal: AbortSignal.timeout(timeoutMs),
       });
       const text = await body.text();
-      if (statusCode !== 200) throw unexpected(`it answered ${statusCode}`);
+      if (statusCode !== 200) throw unexpected(`HTTP status ${statusCode}`);
       return parse(text);
     } catch (cause) {
       if (cause instanceof ManagementError) throw cause;
@@ -143,7 +148,7 @@ export function createManagementClient({
     ask: async <const Questions extends readonly Question<unknown>[]>(...questions: Questions) => {
       const replies = REPLIES.safeParse(await send(questions.map(({ request }) => request)));
       if (!replies.success || replies.data.length !== questions.length)
-        throw unexpected(`${questions.length} questions did not get as many answers`);
+        throw unexpected(`expected ${questions.length} results`);
       return questions.map((question, index) => answerTo(question, replies.data[index])) as Answers<Questions>;
     },
     close: () => pool.destroy(),
@@ -156,21 +161,21 @@ function answerTo<Answer>({ about, answer }: Question<Answer>, reply: z.infer<ty
   const parsed = answer.safeParse(reply.value);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
-  throw unexpected(`${about} gave something else: ${issue?.path.join('.')}: ${issue?.message}`);
+  throw unexpected(`${about} returned an invalid value: ${issue?.path.join('.')}: ${issue?.message}`);
 }
 
 function parse(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw unexpected('it answered something that is not JSON', { cause });
+    throw unexpected('the body is not JSON', { cause });
   }
 }
 
 function unreachable(why: string, options?: ErrorOptions): ManagementError {
-  return new ManagementError('UNREACHABLE', `Cassandra's management does not answer: ${why}`, options);
+  return new ManagementError('UNREACHABLE', `Cassandra's JMX endpoint is not responding: ${why}`, options);
 }
 
 function unexpected(why: string, options?: ErrorOptions): ManagementError {
-  return new ManagementError('UNEXPECTED', `Cassandra's management is not understood: ${why}`, options);
+  return new ManagementError('UNEXPECTED', `unexpected JMX response from Cassandra: ${why}`, options);
 }

@@ -1,4 +1,7 @@
-/** What ring nodes do when they or others come or go, and after an upgrade. Each is called until it is done: Cassandra answers only then. */
+/**
+ * Node commands for topology changes and upgrades. The JMX operations block, so callers repeat a command until it
+ * returns `done`.
+ */
 
 import * as z from 'zod';
 import { NO_PARAMETERS, nodeCommand } from '../commands/node-command.ts';
@@ -7,7 +10,7 @@ import { executes, ManagementError, reads } from '../management/client.ts';
 
 const SERVICE = 'org.apache.cassandra.db:type=StorageService';
 const COMPACTIONS = 'org.apache.cassandra.db:type=CompactionManager';
-/** What takes longer goes on, and is looked at by the next call. */
+/** A longer operation continues in Cassandra, and the next call checks on it. */
 const CALL_MS_MAX = 15_000;
 const RUNNING = { state: 'running' } as const;
 const DONE = { state: 'done' } as const;
@@ -16,31 +19,31 @@ const answer = z.object({ state: z.enum(['running', 'done']) });
 const compactions = reads(COMPACTIONS, { Compactions: z.array(z.record(z.string(), z.string())) });
 
 export const MEMBERSHIP_COMMANDS = {
-  cleanup: rewriteCommand('Deletes the rows of a keyspace that other nodes have now.', {
+  cleanup: rewriteCommand('Deletes data that this node no longer owns from a keyspace (nodetool cleanup).', {
     task: 'Cleanup',
     operation: 'forceKeyspaceCleanup(java.lang.String,[Ljava.lang.String;)',
     parameters: [[]],
   }),
-  'upgrade-files': rewriteCommand('Rewrites the files of a keyspace that an older version of Cassandra wrote.', {
+  'upgrade-files': rewriteCommand("Rewrites a keyspace's SSTables in the current format (nodetool upgradesstables).", {
     task: 'Upgrade sstables',
     operation: 'upgradeSSTables(java.lang.String,boolean,[Ljava.lang.String;)',
     parameters: [true, []],
   }),
   join: nodeCommand({
-    description: 'Has a node that stayed aside for its repair join the ring, and take clients.',
+    description: 'Joins the cluster after a start with join_ring=false, and accepts CQL clients.',
     parameters: NO_PARAMETERS,
     answer,
     questionMsMax: CALL_MS_MAX,
     run: async ({ management, folders }) => {
       const call = (operation: string) => management.ask(executes(SERVICE, { operation, parameters: [] }, z.unknown()));
       const end = await endOf(call('joinRing()').then(() => call('startNativeTransport()')));
-      // Or it would start aside again, with nobody to bring it in.
+      // Otherwise the next restart would use join_ring=false again, and the node would never join.
       if (end === DONE && folders !== undefined) await noteMember(folders.data);
       return end;
     },
   }),
   leave: nodeCommand({
-    description: 'Has this node leave its ring for good: it gives its rows to others first.',
+    description: "Streams this node's data to its peers and leaves the cluster (nodetool decommission).",
     parameters: NO_PARAMETERS,
     answer,
     questionMsMax: CALL_MS_MAX,
@@ -48,12 +51,12 @@ export const MEMBERSHIP_COMMANDS = {
       const [{ OperationMode: mode }] = await management.ask(reads(SERVICE, { OperationMode: z.string() }));
       if (mode === 'DECOMMISSIONED') return DONE;
       if (mode === 'LEAVING') return RUNNING;
-      // Whoever asks has made sure that enough replicas are left.
+      // Force the decommission: the caller has checked that enough replicas remain.
       return endOf(management.ask(executes(SERVICE, { operation: 'decommission', parameters: [true] }, z.unknown())));
     },
   }),
   forget: nodeCommand({
-    description: 'Takes a dead node out of the ring for good: others take its part, and its rows from each other.',
+    description: 'Removes a dead node and re-replicates its ranges (nodetool removenode).',
     parameters: z.strictObject({ address: z.ipv4() }),
     answer,
     questionMsMax: CALL_MS_MAX,
@@ -70,14 +73,14 @@ export const MEMBERSHIP_COMMANDS = {
 };
 
 interface Rewrite {
-  /** As Cassandra lists it among its compactions. */
+  /** The task type in Cassandra's list of compactions. */
   readonly task: string;
   readonly operation: string;
-  /** Those after the keyspace. */
+  /** The arguments that follow the keyspace. */
   readonly parameters: readonly unknown[];
 }
 
-/** Files that need nothing are left alone, so that a call after the last one does nothing. */
+/** Cassandra skips SSTables that need no work, so repeating a finished command has no effect. */
 function rewriteCommand(description: string, { task, operation, parameters }: Rewrite) {
   return nodeCommand({
     description,
@@ -87,14 +90,14 @@ function rewriteCommand(description: string, { task, operation, parameters }: Re
     run: async ({ management }, { keyspace }) => {
       const [{ Compactions: found }] = await management.ask(compactions);
       if (found.some(({ taskType }) => taskType === task)) return RUNNING;
-      // Any other number says that it gave up.
+      // A nonzero result means that the operation was aborted.
       const succeeded = z.literal(0);
       return endOf(management.ask(executes(SERVICE, { operation, parameters: [keyspace, ...parameters] }, succeeded)));
     },
   });
 }
 
-/** @throws ManagementError when Cassandra refuses. */
+/** Treats a timeout as `running`. @throws ManagementError if Cassandra returns an error. */
 async function endOf(work: Promise<unknown>): Promise<typeof RUNNING | typeof DONE> {
   try {
     await work;

@@ -1,19 +1,21 @@
-/** Repairs by hand: an operator's command begins them, and asks how they stand, so that it may end and go on. */
+/**
+ * Node commands for manual repairs. Starting and polling are separate, so that the operator CLI can be interrupted and
+ * resume.
+ */
 
 import * as z from 'zod';
 import { NO_PARAMETERS, nodeCommand } from '../commands/node-command.ts';
 import { begins, javaStart, looksAt, REPAIRED } from './questions.ts';
 import { record } from './records.ts';
 
-/** Cassandra reads what it is to repair before it answers. */
+/** Cassandra works out what to repair before it responds. */
 const BEGIN_MS_MAX = 20_000;
-/** Of Cassandra, in ms: a number means the same repair for as long as this is the same. Older releases do not say. */
+/** JVM start time in ms. Repair numbers are only valid while it is unchanged. Older releases omit it. */
 const startedAt = z.number().optional();
 
 export const REPAIR_COMMANDS = {
   'repair-begin': nodeCommand({
-    description:
-      'Begins to repair a keyspace. Its answer has the number of the repair: 0 when nobody else has replicas.',
+    description: 'Starts a repair of a keyspace. Prints the repair number, or 0 if there are no other replicas.',
     parameters: z.strictObject({
       keyspace: z.string().regex(/^\w{1,48}$/),
       what: z.enum(REPAIRED),
@@ -28,7 +30,7 @@ export const REPAIR_COMMANDS = {
     },
   }),
   'repair-look': nodeCommand({
-    description: 'Says how a repair stands, by its number.',
+    description: 'Prints the state of the repair with the given number.',
     parameters: z.strictObject({ number: z.int().min(1) }),
     answer: z.object({ state: z.enum(['running', 'done', 'failed', 'unknown']), said: z.string(), startedAt }),
     run: async ({ management }, { number }) => {
@@ -37,7 +39,7 @@ export const REPAIR_COMMANDS = {
     },
   }),
   'repair-note': nodeCommand({
-    description: 'Notes that all rows of this node were just repaired, for its figures.',
+    description: "Records a completed full repair, for this node's metrics.",
     parameters: NO_PARAMETERS,
     answer: z.object({}),
     run: async ({ folders }) => {
@@ -48,7 +50,7 @@ export const REPAIR_COMMANDS = {
     },
   }),
   'repair-note-hints': nodeCommand({
-    description: 'Notes how many writes that others did not keep for this node a repair has made up for.',
+    description: 'Records the dropped-hint counts that a repair of this node has covered.',
     parameters: z.strictObject({ hintsMadeUp: z.record(z.string().regex(/^[\w./-]{1,80}$/), z.number()) }),
     answer: z.object({}),
     run: async ({ folders }, changes) => {

@@ -1,6 +1,6 @@
 /**
- * What a ring node does for repairs beside Cassandra: it notes how each scheduled round ended, and once a day finishes what conditional writes
- * decided, which Cassandra's schedule leaves out.
+ * Records the outcome of Cassandra's scheduled repairs, and runs a daily Paxos repair, which that schedule does not
+ * include.
  */
 
 import type { Log } from '../../platform/log.ts';
@@ -9,8 +9,9 @@ import { begins, looksAt, ringParts, scheduledRound } from './questions.ts';
 import { readRecords, record } from './records.ts';
 
 /**
- * The keyspace that all regions decide about together. A decision is accepted by a majority of the world, and written at once only where it
- * was asked for; Cassandra forgets who accepted what after ten days. Until then, each must be written to a majority.
+ * The keyspace that uses cross-region LWTs. They are accepted by a global quorum, but the coordinator waits for the
+ * commit only in its own data center. A Paxos repair must commit them to a quorum before the Paxos state expires after
+ * ten days.
  */
 const DECIDED_KEYSPACE = 'picl_claims';
 const DAY_MS = 86_400_000;
@@ -25,7 +26,7 @@ interface KeeperParts {
   readonly now: () => number;
 }
 
-/** @returns what is to be called each minute; errors of its questions to Cassandra are left to the next call. */
+/** Returns a function to call every minute. Failed JMX requests are retried on the next call. */
 export function createRepairKeeper(parts: KeeperParts): () => Promise<void> {
   const followSchedule = scheduleFollower(parts);
   const repairDecisions = decisionsRepairer(parts);
@@ -33,7 +34,7 @@ export function createRepairKeeper(parts: KeeperParts): () => Promise<void> {
     if ((await readRecords(parts.dataFolder)) === undefined) await record(parts.dataFolder, {}, parts.now());
     for (const step of [followSchedule, repairDecisions]) {
       await step().catch((error: unknown) => {
-        // Cassandra does not run, or not yet; the health checks tell that.
+        // Cassandra is down or starting, which the health checks already report.
         if (!(error instanceof ManagementError)) throw error;
       });
     }
@@ -46,15 +47,15 @@ function scheduleFollower({ management, dataFolder, log, now }: KeeperParts): ()
     const [{ StartTime }, running, failed, skipped, skippedTables, ...turns] = await management.ask(...scheduledRound);
     const rounds = turns.reduce((sum, { Count }) => sum + Count, 0);
     const round = `${StartTime}/${rounds}`;
-    // A round is counted a moment before it is said to run: only one that is idle twice has ended.
+    // Cassandra counts a round shortly before it reports it as running, so require two consecutive idle readings.
     const hasEnded = running.Value === 0 && idleAfter === round;
     idleAfter = running.Value === 0 ? round : undefined;
     if (!hasEnded || rounds === 0 || (await readRecords(dataFolder))?.round === round) return;
     const left = { failedRanges: failed.Value, skippedRanges: skipped.Value, skippedTables: skippedTables.Value };
     const isWhole = Object.values(left).every((count) => count === 0);
     await record(dataFolder, { round, ...(isWhole ? { rows: isoTime(now()) } : {}) }, now());
-    if (isWhole) log.info('the rows of this node were repaired');
-    else log.warn(left, 'a scheduled repair left something out: the next one tries again');
+    if (isWhole) log.info('scheduled repair completed');
+    else log.warn(left, 'scheduled repair was incomplete: the next round retries');
   };
 }
 
@@ -63,7 +64,7 @@ function decisionsRepairer({ management, address, dataFolder, log, now }: Keeper
   let triedAt = Number.NEGATIVE_INFINITY;
   const done = async () => {
     await record(dataFolder, { decisions: isoTime(now()) }, now());
-    log.info('what was decided was repaired');
+    log.info('Paxos repair completed');
   };
   return async () => {
     if (running !== undefined) {
@@ -71,7 +72,7 @@ function decisionsRepairer({ management, address, dataFolder, log, now }: Keeper
       if (state === 'running') return;
       running = undefined;
       if (state === 'done') await done();
-      else log.warn({ reason: said }, 'what was decided could not be repaired: it is tried again');
+      else log.warn({ reason: said }, 'Paxos repair failed and will be retried');
       return;
     }
     if (now() - triedAt < RETRY_MS) return;
@@ -81,7 +82,7 @@ function decisionsRepairer({ management, address, dataFolder, log, now }: Keeper
     if (!isDue || !Keyspaces.includes(DECIDED_KEYSPACE)) return;
     triedAt = now();
     const [number] = await management.ask(begins({ keyspace: DECIDED_KEYSPACE, what: 'decisions', ranges: 'primary' }));
-    // Nobody else has replicas.
+    // Zero means that there are no other replicas.
     if (number === 0) await done();
     else running = number;
   };
@@ -90,13 +91,16 @@ function decisionsRepairer({ management, address, dataFolder, log, now }: Keeper
 interface Turn {
   readonly now: number;
   readonly address: string;
-  /** Addresses of all nodes of the ring, up or down. */
+  /** Addresses of all cluster members, up or down. */
   readonly members: readonly string[];
-  /** When the node last did it; undefined: never. */
+  /** Time of the node's last Paxos repair, if any. */
   readonly last: string | undefined;
 }
 
-/** Whether it is a node's turn: each has its own part of the day, so that no two work at once and none must know of the others' work. */
+/**
+ * Whether the node's Paxos repair is due. Each node has a fixed time slot in the day, which avoids overlaps without
+ * coordination.
+ */
 export function isTurn({ now, address, members, last }: Turn): boolean {
   const place = [...members].sort().indexOf(address);
   if (place < 0) return false;

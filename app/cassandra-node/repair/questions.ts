@@ -1,4 +1,4 @@
-/** Repairs that a ring node leads: begun by one question to Cassandra, and looked at by others. */
+/** JMX requests that start and monitor the repairs that this node coordinates. */
 
 import * as z from 'zod';
 import { executes, type Question, reads } from '../management/client.ts';
@@ -9,8 +9,8 @@ const FULL_METRICS = 'org.apache.cassandra.metrics:type=AutoRepair,repairType=fu
 const count = z.number().int().nonnegative();
 
 /**
- * `rows`: all replicas of all rows are compared, and each gets what it misses; what was decided by conditional writes is finished first.
- * `decisions`: only the latter, which is cheap.
+ * - `rows`: a full repair, preceded by a Paxos repair.
+ * - `decisions`: only a Paxos repair, which is cheap.
  */
 export const REPAIRED = ['rows', 'decisions'] as const;
 export type Repaired = (typeof REPAIRED)[number];
@@ -18,13 +18,13 @@ export type Repaired = (typeof REPAIRED)[number];
 export interface RepairRequest {
   readonly keyspace: string;
   readonly what: Repaired;
-  /** `own`: all that the node has a replica of. `primary`: its share, so that all nodes together repair everything once. */
+  /** `own`: every range that the node replicates. `primary`: its primary ranges, as in `nodetool repair -pr`. */
   readonly ranges: 'own' | 'primary';
-  /** Whether replicas that are away are left out. @default false: the repair fails */
+  /** Skips replicas that are down. @default false, so the repair fails if one is down */
   readonly withoutAway?: boolean | undefined;
 }
 
-/** Begins a repair. Its answer is the repair's number, or 0 when no other node has replicas of these rows. */
+/** Starts a repair. The result is the repair number, or 0 if there are no other replicas. */
 export function begins({ keyspace, what, ranges, withoutAway = false }: RepairRequest): Question<number> {
   const options = {
     parallelism: 'parallel',
@@ -40,9 +40,9 @@ export function begins({ keyspace, what, ranges, withoutAway = false }: RepairRe
 }
 
 export interface RepairState {
-  /** `unknown`: no thread has taken it up yet, Cassandra has started again since, or it ended more than a day ago. */
+  /** `unknown`: the repair is still queued, Cassandra has restarted, or the repair finished more than a day ago. */
   readonly state: 'running' | 'done' | 'failed' | 'unknown';
-  /** What Cassandra says of it, for people. */
+  /** Cassandra's status message. */
   readonly said: string;
 }
 
@@ -52,7 +52,7 @@ const STATES: Readonly<Record<string, RepairState['state']>> = {
   FAILED: 'failed',
 };
 
-/** How a repair stands that was begun since Cassandra started. */
+/** Reads the state of a repair that was started since Cassandra's last restart. */
 export function looksAt(number: number): Question<RepairState> {
   const answer = z
     .array(z.string())
@@ -64,10 +64,10 @@ export function looksAt(number: number): Question<RepairState> {
   return executes(SERVICE, { operation: 'getParentRepairStatus', parameters: [number] }, answer);
 }
 
-/** In ms. Repairs are numbered anew after each start. */
+/** JVM start time in ms. Repair numbers reset at each start. */
 export const javaStart = reads('java.lang:type=Runtime', { StartTime: count });
 
-/** What Cassandra says of the rounds that it does by its own schedule. */
+/** Metrics of Cassandra's automatic repair rounds. */
 export const scheduledRound = [
   javaStart,
   reads(`${FULL_METRICS},name=RepairsInProgress`, { Value: count }),
@@ -79,7 +79,7 @@ export const scheduledRound = [
   reads(`${FULL_METRICS},name=RepairTurnMyTurnForceRepair`, { Count: count }),
 ] as const;
 
-/** Who has a part of the ring, and what is in it. */
+/** The cluster's members and keyspaces. */
 export const ringParts = reads(SERVICE, {
   EndpointToHostId: z.record(z.string(), z.string()),
   Keyspaces: z.array(z.string()),

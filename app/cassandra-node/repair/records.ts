@@ -1,4 +1,7 @@
-/** When a ring node last led a repair that succeeded, written down on its volume. Cassandra itself also notes those that failed as done. */
+/**
+ * Stores the time of a node's last successful repairs on its volume. Cassandra's own history also marks failed repairs
+ * as finished.
+ */
 
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -6,23 +9,26 @@ import { readIfThere, writeConfiguration } from '../configuration/files.ts';
 
 const FILE = 'repairs.json';
 const DAY_MS = 86_400_000;
-/** Whole days without a repair. Two rounds in a row have failed after them, and three days are left until deletions are forgotten. */
+/**
+ * Maximum full days without a repair. Beyond it, two consecutive rounds have failed, and tombstones expire in three
+ * days.
+ */
 export const REPAIR_DAYS_MAX = 6;
 
 const time = z.iso.datetime();
 const schema = z.object({
-  /** Since when repairs are noted: the age of one that never was counts from here. */
+  /** When tracking began. Used as the repair time of a node that was never repaired. */
   since: time,
   rows: time.optional(),
   decisions: time.optional(),
-  /** The newest scheduled round whose end was noted. */
+  /** The last scheduled round whose outcome was recorded. */
   round: z.string().optional(),
-  /** Writes that others had not kept for this node when its last repair by hand began, by who counted them. */
+  /** Each peer's dropped-hint count for this node at the start of its last manual repair. */
   hintsMadeUp: z.record(z.string(), z.number()).optional(),
 });
 export type RepairRecords = Readonly<z.infer<typeof schema>>;
 
-/** @returns undefined when there are none yet, or none that can be read. */
+/** @returns undefined if the file is missing or invalid. */
 export async function readRecords(dataFolder: string): Promise<RepairRecords | undefined> {
   const text = await readIfThere(join(dataFolder, FILE));
   if (text === undefined) return undefined;
@@ -33,7 +39,7 @@ export async function readRecords(dataFolder: string): Promise<RepairRecords | u
   }
 }
 
-/** Adds to the records. @param now in ms. */
+/** Merges changes into the stored records. @param now in ms. */
 export async function record(
   dataFolder: string,
   changes: Partial<Omit<RepairRecords, 'since'>>,
@@ -47,17 +53,17 @@ export async function record(
 
 export const repairFigures = z
   .object({
-    /** When all rows of the node's share were last repaired; null: never since they are noted. */
+    /** Time of the last full repair of the node's primary ranges, or null if none is recorded. */
     rows: z.string().nullable(),
-    /** The same for what conditional writes decided. */
+    /** Time of the last Paxos repair. */
     decisions: z.string().nullable(),
-    /** Whole days since the older of the two. */
+    /** Full days since the older of the two. */
     days: z.number(),
   })
   .readonly();
 export type RepairFigures = z.infer<typeof repairFigures>;
 
-/** @throws Error as long as nothing is noted. */
+/** @throws Error if there are no records yet. */
 export async function readRepairFigures(dataFolder: string, now: number): Promise<RepairFigures> {
   const records = await readRecords(dataFolder);
   if (records === undefined) throw new Error('no repair is noted yet');
