@@ -1,17 +1,17 @@
-/** Finds ring nodes that are down, by the gossip that one node hears: the heartbeat of a node that is down stands still. */
+/** Detects Cassandra nodes that are down by watching their gossip heartbeats over CQL. */
 
 import { HINT_WINDOW_MS } from '../../app/cassandra-node/configuration/description.ts';
 import type { Clock } from '../../app/operator/cluster/gate.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 import type { RingSession } from '../../app/operator/cluster/ring-session.ts';
 
-/** A heartbeat counts up each second, and every node hears of it some seconds later; a busy machine may pause as long again. */
+/** A heartbeat increments every second and propagates within a few seconds. A busy host may pause for as long again. */
 const LISTEN_MS_MAX = 10_000;
 const POLL_MS = 500;
-/** Other nodes keep the writes that a node missed for so long, and send them when it is back. */
+/** The hint window: how long peers store writes for a node that is down. */
 export const HINTS_HOURS = HINT_WINDOW_MS / 3_600_000;
 
-/** @returns the nodes whose heartbeat stood still for ten seconds. */
+/** @returns the nodes whose heartbeat did not change for ten seconds. */
 export async function silentNodes(
   session: Pick<RingSession, 'read'>,
   { nodes, clock }: { readonly nodes: readonly PlannedNode[]; readonly clock: Clock },
@@ -28,7 +28,9 @@ export async function silentNodes(
   }
 }
 
-/** Each node's generation and heartbeat, by address. A restarted node counts from the beginning, in a new generation. */
+/**
+ * Reads each node's generation and heartbeat, by address. A restart resets the heartbeat and starts a new generation.
+ */
 async function heartbeats(session: Pick<RingSession, 'read'>): Promise<ReadonlyMap<string, string>> {
   const rows = await session.read('SELECT address, generation, heartbeat FROM system_views.gossip_info');
   return new Map(rows.map((row) => [String(row['address']), `${row['generation']} ${row['heartbeat']}`]));

@@ -1,4 +1,4 @@
-/** The backups of an environment's ring nodes: the snapshots that AWS Backup takes, and those taken by hand. */
+/** Lists the EBS snapshots of an environment's Cassandra nodes, whether taken by AWS Backup or manually. */
 
 import type { Snapshot } from '@aws-sdk/client-ec2';
 import * as z from 'zod';
@@ -8,7 +8,10 @@ import { VOLUME_TAG } from '../../lib/names.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { BACKUP_TIME_TAG, type Backup, type Backups } from './target.ts';
 
-/** A witness has only claims, which all regions have: it is not backed up. An environment that keeps no data needs none. */
+/**
+ * Skips the witness, whose claims every region also stores. Without `keepsData`, also skips nodes that have no
+ * snapshots.
+ */
 export async function readBackups(environment: Environment, plan: RingPlan): Promise<Backups> {
   const serving = plan.nodes.filter(({ dataCentre }) => servingRegions(plan).includes(dataCentre));
   const found = await Promise.all(
@@ -17,7 +20,7 @@ export async function readBackups(environment: Environment, plan: RingPlan): Pro
   return new Map(found.filter(([, own]) => environment.keepsData || own.length > 0));
 }
 
-/** By the tag that a snapshot has of its volume: the volume itself may be gone. */
+/** Finds snapshots by the tag copied from their volume, because the volume itself may be gone. */
 async function snapshotsOf(
   environment: Environment,
   { name, dataCentre: region }: PlannedNode,

@@ -1,4 +1,7 @@
-/** Ring nodes' machines on AWS: Auto Scaling groups start and renew them, Systems Manager asks the nodes on them, without an open port. */
+/**
+ * Manages Cassandra instances on AWS. Auto Scaling starts and replaces them, and SSM Run Command runs node commands
+ * without an open port.
+ */
 
 import type { AutoScalingGroup } from '@aws-sdk/client-auto-scaling';
 import type * as z from 'zod';
@@ -19,11 +22,11 @@ import { CommandFailed, runCommand } from '../run-command.ts';
 import { systemClock } from '../this-process.ts';
 import { prepareNextVolume, setVolumeAside, switchToNextVolume } from './aws-volumes.ts';
 
-/** The node's own program, with the settings that its user data wrote. It neither takes nor prints secrets. */
+/** The sidecar's command line, with the settings file from user data. Its arguments and output contain no secrets. */
 const PROGRAM =
   '/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js';
 const OUTPUT_CHARACTERS_MAX = 300;
-/** What the node's program says of a command that it does not have. */
+/** The sidecar's error for a command that its release lacks. */
 const UNKNOWN_COMMAND = 'error: unknown command';
 
 export function openAwsHosts(environment: Environment, clock: Clock = systemClock): RingHosts {
@@ -42,7 +45,7 @@ export function openAwsHosts(environment: Environment, clock: Clock = systemCloc
     },
     newVolume: async (node, snapshotId) => {
       await switchToNextVolume({ environment, node, snapshotId, clock });
-      // A machine that looks for its volume takes this one; one that has another must go.
+      // An instance that has the old volume attached must be replaced. The next instance attaches the new volume.
       for (const { InstanceId: id = '', LifecycleState: state } of (await readGroup(environment, node)).Instances ?? [])
         if (state?.startsWith('Terminat') !== true) await endMachine(node.dataCentre, id);
     },
@@ -78,16 +81,16 @@ export function openAwsHosts(environment: Environment, clock: Clock = systemCloc
 
 async function machineOf(environment: Environment, node: PlannedNode): Promise<RingMachine> {
   const { Instances: machines = [], LaunchTemplate: newest } = await readGroup(environment, node);
-  // One that ends comes first: until it is gone, its Cassandra may run.
+  // Report a terminating instance first, because Cassandra may still be running on it.
   const machine = machines.find(({ LifecycleState: state }) => state !== 'InService') ?? machines[0];
-  if (machine?.InstanceId === undefined) throw new Error('it has no machine yet');
+  if (machine?.InstanceId === undefined) throw new Error('it has no instance yet');
   const { InstanceId: id, LifecycleState: state, LaunchTemplate: own } = machine;
-  if (state !== 'InService') throw new Error(`its machine ${id} is ${state}`);
+  if (state !== 'InService') throw new Error(`instance ${id} is ${state}`);
   const isCurrent = own?.LaunchTemplateId === newest?.LaunchTemplateId && own?.Version === newest?.Version;
   return { id, isCurrent };
 }
 
-/** Finds the group by its Name tag, since CloudFormation chose the group's own name. */
+/** Finds the Auto Scaling group by its Name tag, because CloudFormation generates the group name. */
 async function readGroup(
   environment: Environment,
   { name, dataCentre: region }: PlannedNode,
@@ -97,7 +100,7 @@ async function readGroup(
     const tag = { Name: 'tag:Name', Values: [`${environment.name} ${name}`] };
     const describe = new sdk.DescribeAutoScalingGroupsCommand({ Filters: [tag] });
     const { AutoScalingGroups: groups = [] } = await client.send(describe, bounded()).catch((cause: unknown) => {
-      throw failed(`the Auto Scaling group of ${name} in ${region} cannot be asked for`, cause);
+      throw failed(`cannot describe the Auto Scaling group of ${name} in ${region}`, cause);
     });
     // A group has a status only while it is being deleted.
     const group = groups.find(({ Status: deletion }) => deletion === undefined);
@@ -112,12 +115,12 @@ async function setDesired(region: string, groupName: string): Promise<void> {
   await using(new sdk.AutoScalingClient({ region }), async (client) => {
     const raise = new sdk.SetDesiredCapacityCommand({ AutoScalingGroupName: groupName, DesiredCapacity: 1 });
     await client.send(raise, bounded()).catch((cause: unknown) => {
-      throw failed(`Auto Scaling group ${groupName} in ${region} cannot be raised`, cause);
+      throw failed(`cannot scale up Auto Scaling group ${groupName} in ${region}`, cause);
     });
   });
 }
 
-/** CloudFormation cannot delete a group that is protected, and a template that no longer has it cannot say otherwise. */
+/** Also removes deletion protection, which CloudFormation cannot do once the group is gone from the template. */
 async function lowerGroup(region: string, groupName: string): Promise<void> {
   const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
   await using(new sdk.AutoScalingClient({ region }), async (client) => {
@@ -127,12 +130,12 @@ async function lowerGroup(region: string, groupName: string): Promise<void> {
       DeletionProtection: 'none',
     });
     await client.send(lower, bounded()).catch((cause: unknown) => {
-      throw failed(`Auto Scaling group ${groupName} in ${region} cannot be lowered`, cause);
+      throw failed(`cannot scale down Auto Scaling group ${groupName} in ${region}`, cause);
     });
   });
 }
 
-/** Has Auto Scaling start another machine in its place. Shutting down, Cassandra writes its memory to disk, as its unit has it. */
+/** Terminates the instance so that Auto Scaling replaces it. Cassandra flushes its memtables when its unit stops. */
 async function endMachine(region: string, machineId: string): Promise<void> {
   const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
   await using(new sdk.AutoScalingClient({ region }), async (client) => {
@@ -141,23 +144,23 @@ async function endMachine(region: string, machineId: string): Promise<void> {
       ShouldDecrementDesiredCapacity: false,
     });
     await client.send(end, bounded()).catch((cause: unknown) => {
-      throw failed(`machine ${machineId} in ${region} cannot be ended`, cause);
+      throw failed(`cannot terminate instance ${machineId} in ${region}`, cause);
     });
   });
 }
 
-/** As a shell takes it. Systems Manager would replace what stands in double braces, so no two of them touch. */
+/** Builds the shell command. Escapes `{{`, which SSM would treat as a parameter reference. */
 function commandLine(command: NodeCommandName, parameters: object): string {
   if (Object.keys(parameters).length === 0) return `${PROGRAM} ${command}`;
   const json = JSON.stringify(parameters).replaceAll('{{', '{\\u007b').replaceAll("'", '\\u0027');
   return `${PROGRAM} ${command} '${json}'`;
 }
 
-/** @returns what the command printed. */
+/** @returns the command's standard output. */
 async function runOnMachine(instance: Parameters<typeof runCommand>[0], line: string): Promise<string> {
   return runCommand(instance, line).catch((error: unknown) => {
     if (!(error instanceof CommandFailed && error.message.startsWith(UNKNOWN_COMMAND))) throw error;
-    throw new CommandUnknown('its release is older than this command: picl-idp ring roll gives it the newest');
+    throw new CommandUnknown("the node's release does not support this command: run picl-idp ring roll to update it");
   });
 }
 
@@ -169,9 +172,9 @@ function readAnswer<Answer>(
   try {
     value = JSON.parse(text);
   } catch {
-    throw new Error(`its machine answered what is not JSON: "${text.slice(0, OUTPUT_CHARACTERS_MAX)}"`);
+    throw new Error(`the instance returned invalid JSON: "${text.slice(0, OUTPUT_CHARACTERS_MAX)}"`);
   }
   const parsed = schema.safeParse(value);
-  if (!parsed.success) throw new Error(`its machine answered something else to ${command}`);
+  if (!parsed.success) throw new Error(`the instance returned an unexpected result for ${command}`);
   return parsed.data;
 }

@@ -1,4 +1,7 @@
-/** New volumes for ring nodes on AWS, as templates make them: a machine takes the one with its node's tag. */
+/**
+ * Creates and assigns replacement EBS volumes for Cassandra nodes. An instance attaches the volume that has its node's
+ * tag.
+ */
 
 import type { EC2Client, Tag, Volume } from '@aws-sdk/client-ec2';
 import { bounded, failed, using } from '../../app/operator/aws.ts';
@@ -9,11 +12,11 @@ import { BACKUP_TAG, backupTagValue, NODE_TAG, ringKeyAlias, VOLUME_TAG } from '
 import { servingRegions } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 
-/** On a volume that another one has replaced: what it was. */
+/** Marks a replaced volume. The value names its former node. */
 const FORMER_TAG = 'picl-idp:former-volume';
 /** On a volume that is not assigned to its node yet. No instance attaches it, and it is not backed up. */
 const NEXT_TAG = 'picl-idp:next-volume';
-/** Until the next machine has booted. */
+/** How long a new volume may stay unattached while the next instance boots. */
 const WAITING_MS_MAX = 300_000;
 /** EC2 usually creates a volume within seconds, also from a snapshot. */
 const CREATE_MS_MAX = 600_000;
@@ -46,7 +49,7 @@ export async function prepareNextVolume(request: VolumeRequest): Promise<string>
       await waitUntilCreated(client, volumeId, request);
       return volumeId;
     } catch (cause) {
-      throw failed(`no new volume of ${node.name} can be made in ${node.dataCentre}`, cause);
+      throw failed(`cannot create a volume for ${node.name} in ${node.dataCentre}`, cause);
     }
   });
 }
@@ -86,7 +89,7 @@ async function createVolume(client: EC2Client, request: VolumeRequest): Promise<
   const { Snapshots: snapshots = [] } = snapshotId === undefined ? {} : await client.send(backup, bounded());
   const create = new sdk.CreateVolumeCommand({
     ...planned,
-    // It may have been grown by hand.
+    // The current volume may have been resized manually.
     Size: Math.max(planned.Size, largestSize(own), ...snapshots.map(({ VolumeSize: size = 0 }) => size)),
     SnapshotId: snapshotId,
     TagSpecifications: [{ ResourceType: 'volume', Tags: initialTags(environment, { node, like }) }],
@@ -115,7 +118,7 @@ async function waitUntilCreated(client: EC2Client, volumeId: string, request: Vo
   }
 }
 
-/** The volume of a node that has left is no longer found or backed up, and stays until somebody deletes it. */
+/** Untags a removed node's volume, so that it is no longer attached or backed up. The volume is not deleted. */
 export async function setVolumeAside(environment: Environment, node: PlannedNode): Promise<void> {
   const { default: sdk } = await import('@aws-sdk/client-ec2');
   await using(new sdk.EC2Client({ region: node.dataCentre }), async (client) => {
@@ -128,7 +131,7 @@ async function volumesOf(client: EC2Client, { environment, node }: { environment
   const { DescribeVolumesCommand } = (await import('@aws-sdk/client-ec2')).default;
   const describe = new DescribeVolumesCommand({ Filters: [{ Name: 'tag-key', Values: [NODE_TAG] }] });
   const { Volumes: all = [] } = await client.send(describe, bounded()).catch((cause: unknown) => {
-    throw failed(`volumes of ring nodes in ${node.dataCentre} cannot be listed`, cause);
+    throw failed(`cannot list the Cassandra volumes in ${node.dataCentre}`, cause);
   });
   const tagged = (key: string) => all.filter((volume) => tagOf(volume, key) === `${environment.name}/${node.name}`);
   // An interrupted switch can leave NEXT_TAG on a volume that was used afterwards.
@@ -161,16 +164,18 @@ function largestSize(volumes: readonly Volume[]): number {
   return Math.max(0, ...volumes.map(({ Size: size = 0 }) => size));
 }
 
-/** An old volume may be without a machine, too. */
+/**
+ * Whether the volume is new and waiting for an instance. The age matters, because an old volume can also be unattached.
+ */
 function isWaiting({ State: state, CreateTime: madeAt }: Volume): boolean {
   return state === 'creating' || (state === 'available' && Date.now() - Number(madeAt) < WAITING_MS_MAX);
 }
 
-/** Size, type, zone and key, as the template has them. */
+/** Returns the size, type, zone and KMS key that the template specifies. */
 function planOf(environment: Environment, { name, dataCentre }: PlannedNode) {
   const region = environment.regions.find((one) => one.name === dataCentre);
   const planned = region?.ringNodes.find((one) => one.name === name);
-  if (region === undefined || planned === undefined) throw new RangeError(`${environment.name} plans no ${name}`);
+  if (region === undefined || planned === undefined) throw new RangeError(`${environment.name} has no node ${name}`);
   return {
     AvailabilityZone: zoneOf(region, planned).name,
     Size: ringNodeSize(environment, region).volumeGiB,
@@ -189,7 +194,7 @@ function assignmentTags(environment: Environment, { name, dataCentre }: PlannedN
   ];
 }
 
-/** @param like a volume of the region whose other tags it gets. */
+/** @param like a volume in the same region from which to copy the remaining tags. */
 function initialTags(
   environment: Environment,
   { node: { name }, like }: { readonly node: PlannedNode; readonly like: Volume | undefined },

@@ -1,4 +1,4 @@
-/** `picl-idp cluster`: the ring as a whole. */
+/** Defines the `picl-idp cluster` commands: `init` and `migrate`. */
 
 import { Command } from 'commander';
 import { jsonOption, wholeUpTo } from '../../app/operator/options.ts';
@@ -9,19 +9,19 @@ import type { MigrateOptions } from './migrate.ts';
 const AT_ONCE_MAX = 12;
 
 export function clusterCommand(): Command {
-  const cluster = new Command('cluster').description('Makes the ring, and brings its schema to this release.');
+  const cluster = new Command('cluster').description('Initializes the Cassandra cluster and migrates its schema.');
   cluster
     .command('init')
-    .description('Raises the ring node by node, then makes its logins, keyspaces and schema.')
+    .description('Starts the Cassandra nodes in order, then creates the roles, keyspaces and schema.')
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
     .addOption(contactOption())
-    .option('--at-once <nodes>', 'how many nodes are raised at once, after the first', wholeUpTo(AT_ONCE_MAX), 1)
+    .option('--at-once <nodes>', 'number of nodes to start concurrently, after the first', wholeUpTo(AT_ONCE_MAX), 1)
     .addOption(unreadAssemblyOption())
     .addOption(jsonOption())
     .addHelpText(
       'after',
-      '\nRun it again whenever it was stopped: each step asks the ring whether it is done. docs/ring-operation.md says how to reach the ring.\nA node that lost its volume is not raised empty: picl-idp ring replace gives it its rows.',
+      '\nIf it is interrupted, run it again: completed steps are skipped. See docs/ring-operation.md for how to connect.\nFor a node that lost its volume, use picl-idp ring replace.',
     )
     .action(async (environment: string | undefined, options: InitOptions) => {
       const { initializeAndPrint } = await import('./init.ts');
@@ -29,14 +29,14 @@ export function clusterCommand(): Command {
     });
   cluster
     .command('migrate')
-    .description('Runs the schema migrations that the ring lacks. All its nodes must be up.')
+    .description('Runs pending schema migrations. All Cassandra nodes must be up.')
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
     .addOption(contactOption())
     .option('--dry-run', 'only print what would run', false)
     .addOption(unreadAssemblyOption())
     .addOption(jsonOption())
-    .addHelpText('after', '\nSafe from several machines at once: one runs a step, the others wait for its end.')
+    .addHelpText('after', '\nConcurrent runs are safe: one runs each migration while the others wait.')
     .action(async (environment: string | undefined, options: MigrateOptions) => {
       const { migrateAndPrint } = await import('./migrate.ts');
       await migrateAndPrint(environment, options, console);

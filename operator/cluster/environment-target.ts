@@ -1,4 +1,7 @@
-/** An environment's ring as commands use it: its plan, its logins from Secrets Manager, its machines on AWS. */
+/**
+ * Builds the command target for a deployed environment: its cluster plan, Secrets Manager credentials and EC2
+ * instances.
+ */
 
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import { type RingLogin, type RingRole, ringLoginOf, ringLoginSchema } from '../../app/operator/cluster/logins.ts';
@@ -23,7 +26,7 @@ interface EnvironmentTargetOptions {
   readonly awayFrom?: string;
 }
 
-/** @throws ClusterRefused when the environment has no ring, or no region but `awayFrom`; WrongAccount. */
+/** @throws ClusterRefused if the environment has no cluster, or no region other than `awayFrom`; WrongAccount. */
 export async function environmentTarget(
   environment: Environment,
   options: EnvironmentTargetOptions,
@@ -31,7 +34,7 @@ export async function environmentTarget(
   const { name, account, regions } = environment;
   const target = ringTargetOf(environment, options);
   const region = regions.find((one) => one.name !== options.awayFrom);
-  if (target === undefined) throw new ClusterRefused(`${name} has no ring`);
+  if (target === undefined) throw new ClusterRefused(`${name} has no Cassandra cluster`);
   if (region === undefined)
     throw new ClusterRefused(`${options.awayFrom} is the only region of ${name}: no other region can serve without it`);
   await requireAccount({ account, region: region.name });
@@ -41,13 +44,13 @@ export async function environmentTarget(
   return { ...target, contact: { ...target.contact, beforeConnect } };
 }
 
-/** Undefined for an environment without a ring. Calls AWS only when a login or a machine is asked for. */
+/** Returns undefined for an environment without Cassandra. Makes no AWS calls until the target is used. */
 export function ringTargetOf(
   environment: Environment,
   { contact, awayFrom }: EnvironmentTargetOptions,
 ): RingTarget | undefined {
   if ('oneMachine' in environment.shape) return undefined;
-  // Every node's certificate names the balancer too, so it is valid whichever node answers, also through a forwarded port.
+  // Every node's certificate includes the load balancer's name, so it validates on any node and through a port forward.
   const certificateName = internalName(environment, 'ring');
   const plan = ringPlan(environment);
   return {
@@ -68,9 +71,10 @@ async function readLogin(
   { role, awayFrom, at }: { role: RingRole; awayFrom: string | undefined; at: number | undefined },
 ): Promise<RingLogin> {
   const secret = declaredSecrets(environment).find(({ kind, shortName }) => kind === 'ring-role' && shortName === role);
-  if (secret === undefined) throw new RangeError(`${environment.name} declares no secret of the ring role ${role}`);
+  if (secret === undefined)
+    throw new RangeError(`${environment.name} declares no secret for the Cassandra role ${role}`);
   const region = [secret.region, ...secret.replicaRegions].find((one) => one !== awayFrom);
-  if (region === undefined) throw new ClusterRefused(`${secret.name} has no copy outside of ${awayFrom}`);
+  if (region === undefined) throw new ClusterRefused(`${secret.name} has no replica outside ${awayFrom}`);
   const store = await openSecretStore();
   try {
     const there = { ...secret, region };

@@ -1,4 +1,4 @@
-/** `picl-idp cluster init`, with progress printed while it runs. */
+/** Runs `picl-idp cluster init` and prints its progress. */
 
 import { initializeRing, type StepProgress } from '../../app/operator/cluster/initialize-ring.ts';
 import { replicationText } from '../../app/operator/cluster/replication.ts';
@@ -18,7 +18,7 @@ export interface InitOptions {
   readonly atOnce: number;
 }
 
-/** @throws what a step throws; the message says what to do. */
+/** @throws the error of the step that failed. */
 export async function initializeAndPrint(
   environment: string | undefined,
   { json, ring, contact, atOnce }: InitOptions,
@@ -53,30 +53,30 @@ function forPrograms(plan: RingPlan) {
   return { ring: plan.name, nodes: plan.nodes.length, replication, schema: MIGRATIONS.map(titleOf) };
 }
 
-/** The report for people: the ring, its replication, and its roles that are not planned. */
+/** The text summary: cluster size, replication, the effect of losing each region, and unplanned roles. */
 function* textLines(plan: RingPlan, otherRoles: readonly string[]) {
-  yield `${plan.name}: ${plan.nodes.length} ring nodes are one ring, with schema ${MIGRATIONS.map(titleOf).join(', ')}`;
+  yield `${plan.name}: the cluster has ${plan.nodes.length} Cassandra nodes, with schema ${MIGRATIONS.map(titleOf).join(', ')}`;
   for (const keyspace of KEYSPACES) yield `  ${keyspace}: ${replicationText(replicationOf(plan, keyspace))}`;
   for (const { name, holds } of plan.dataCentres) {
     if (holds === 'claims') continue;
     const { left, needed } = serialMajority(replicationOf(plan, 'picl_claims'), name);
-    const consequence = left >= needed ? 'go on' : 'answer 503';
+    const consequence = left >= needed ? 'stay available' : 'return 503';
     yield `  without ${name}: sign-up, verification, passwords and deletion ${consequence} (replicas left: ${left}, needed: ${needed})`;
   }
   for (const role of otherRoles) yield `  WARNING: role ${role} is not planned; ${otherRoleRemedy(role)}`;
 }
 
-/** One line for each event: JSON for programs. */
+/** Prints one line per progress event, as text or JSON. */
 function printSteps({ json, output }: { json: boolean; output: Output }): (progress: StepProgress) => void {
   return (progress) => output.log(json ? JSON.stringify(progress) : stepText(progress));
 }
 
 const SAID: Readonly<Record<Exclude<StepProgress['state'], 'waiting'>, string>> = {
-  already: 'already so',
-  begun: 'begins',
+  already: 'already done',
+  begun: 'started',
   done: 'done',
 };
 
 function stepText({ step, state, detail }: StepProgress): string {
-  return state === 'waiting' ? `${step}: waits: ${detail}` : `${step}: ${SAID[state]}`;
+  return state === 'waiting' ? `${step}: waiting: ${detail}` : `${step}: ${SAID[state]}`;
 }

@@ -1,4 +1,4 @@
-/** `picl-idp cluster migrate`. */
+/** Runs `picl-idp cluster migrate`, which applies pending Cassandra schema migrations. */
 
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import { openRingSession } from '../../app/operator/cluster/ring-session.ts';
@@ -18,7 +18,7 @@ export interface MigrateOptions {
   readonly dryRun: boolean;
 }
 
-/** @throws SchemaRefused; ClusterRefused when a node is down; the errors of connecting. */
+/** @throws SchemaRefused; ClusterRefused if a node is down; connection errors. */
 export async function migrateAndPrint(
   environment: string | undefined,
   { json, ring, contact, dryRun }: MigrateOptions,
@@ -45,12 +45,12 @@ async function migrate(
   const session = await openRingSession(contact, await login('operator'));
   try {
     if (dryRun) return await pendingSteps(session);
-    // A step waits until every node has its change: with a node down it would stop half-way, so none is begun.
+    // A migration waits for schema agreement on every node, so it would stall halfway if a node were down.
     const silent = await silentNodes(session, { nodes: plan.nodes, clock: systemClock });
     if (silent.length > 0) {
       const names = silent.map(({ name, address }) => `${name} at ${address}`);
       throw new ClusterRefused(
-        `${names.join(', ')} gives no sign of life: the schema is changed only while all ring nodes are up; raise it first`,
+        `no heartbeat from ${names.join(', ')}: start all Cassandra nodes before migrating the schema`,
       );
     }
     const versions = await Promise.all(

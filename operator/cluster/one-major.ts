@@ -1,10 +1,10 @@
-/** What must not happen while a ring has two major versions of Cassandra: they exchange neither files nor schemas. */
+/** Rejects operations on a cluster with mixed major versions of Cassandra, which cannot stream or exchange schemas. */
 
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import type { RingHosts } from '../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 
-/** @param versions such as `5.0.9`. Cassandra's major versions have two numbers: 4.1 was one. */
+/** Returns the distinct major versions. In Cassandra these have two components, so `5.0.9` gives `5.0`. */
 export function majorsOf(versions: readonly string[]): readonly string[] {
   return [...new Set(versions.map((version) => version.split('.', 2).join('.')))].sort();
 }
@@ -14,11 +14,11 @@ export function refuseMixedMajors(versions: readonly string[]): void {
   const majors = majorsOf(versions);
   if (majors.length <= 1) return;
   throw new ClusterRefused(
-    `the ring has nodes of Cassandra ${majors.join(' and ')}, which exchange neither files nor schemas: deploy one image for all, and end the upgrade by picl-idp ring upgrade`,
+    `the cluster runs Cassandra ${majors.join(' and ')}, which cannot stream or exchange schemas: deploy one image for all nodes, and finish with picl-idp ring upgrade`,
   );
 }
 
-/** @throws ClusterRefused; Error when a node does not answer. */
+/** @throws ClusterRefused; Error if a node does not respond. */
 export async function requireOneMajor(hosts: Pick<RingHosts, 'ask'>, nodes: readonly PlannedNode[]): Promise<void> {
   const statuses = await Promise.all(nodes.map((node) => hosts.ask(node, 'status')));
   refuseMixedMajors(statuses.map(({ releaseVersion }) => releaseVersion));

@@ -1,22 +1,22 @@
-/** Whether the ring nodes have one schema, before somebody changes it. */
+/** Checks for schema agreement before a migration. */
 
 import { type Clock, ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import type { RingSession } from '../../app/operator/cluster/ring-session.ts';
 import { awaitAgreement, SchemaDisagreement } from '../../app/storage/cassandra/schema-agreement.ts';
 import type { RingTarget } from './target.ts';
 
-/** A node that has just started, or missed a change, asks for the schema within seconds. */
+/** A node that has just started or missed a change pulls the schema within seconds. */
 const AGREEMENT_MS_MAX = 20_000;
 
-/** The command that restarts ring nodes one after the other. */
+/** Returns the command line for a rolling restart. */
 export function rollCommand({ named }: Pick<RingTarget, 'named'>): string {
   return `npx picl-idp ring roll ${named}`;
 }
 
 /**
- * Refuses a ring of two schemas. Nodes that started before a release may lack an option of Java that adds to the schema: they miss every change
- * until they are restarted.
- * @throws ClusterRefused that says which nodes differ.
+ * Nodes started by an older release may lack a JVM option that extends the schema. They miss every schema change until
+ * they restart.
+ * @throws ClusterRefused naming the nodes that disagree.
  */
 export async function requireOneSchema(
   session: Pick<RingSession, 'read'>,
@@ -28,7 +28,7 @@ export async function requireOneSchema(
   } catch (error) {
     if (!(error instanceof SchemaDisagreement)) throw error;
     throw new ClusterRefused(
-      `${error.message}. Nodes that have not been restarted since the last release may lack what the others have: ${rollCommand(target)}, then run this again`,
+      `${error.message}. Nodes that have not restarted since the last release may have an outdated schema: run ${rollCommand(target)}, then try again`,
     );
   }
 }

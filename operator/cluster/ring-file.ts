@@ -1,4 +1,6 @@
-/** A ring that a file describes: its nodes, where its secrets lie, and who starts them. */
+/**
+ * Builds the command target for `--ring FILE`. The JSON file describes a local cluster's nodes, secrets and supervisor.
+ */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
@@ -21,7 +23,7 @@ const node = z.object({
   rack: z.string().min(1),
   address: z.ipv4(),
   cqlPort: z.int().min(1).max(65_535),
-  /** Where Jolokia answers. */
+  /** The node's Jolokia URL. */
   managementUrl: z.url(),
   seed: z.boolean(),
 });
@@ -30,31 +32,31 @@ const region = z.object({
   holds: z.enum(['everything', 'claims']),
   replicationFactor: z.int().min(1),
   nodes: z.array(node).min(1),
-  /** As its dbwriters have it in DBWRITER_JOURNAL. */
+  /** The region's DBWRITER_JOURNAL setting. */
   journal: z.string().optional(),
 });
 const ringFile = z.object({
   clusterName: z.string().min(1),
   /** The Unix socket of the process that starts the nodes. */
   supervisor: z.string().startsWith('/'),
-  /** Secrets lie in it as in Secrets Manager, for example `ring-role/dbwriter.json`. */
+  /** Holds secrets under their Secrets Manager names, for example `ring-role/dbwriter.json`. */
   secretsFolder: z.string().startsWith('/'),
-  /** Each node has a folder of its name in it, with `data` and `conf`. */
+  /** Contains `NODE/data` and `NODE/conf` for each node. */
   nodesFolder: z.string().startsWith('/').optional(),
-  /** Has a folder for each node that is backed up, and in that a copy of its `data` for each backup, named by its time in ms. */
+  /** Contains a copy of a node's `data` directory at `NODE/TIME` for each backup, with TIME in ms. */
   backupsFolder: z.string().startsWith('/').optional(),
-  /** Of the public URL of the accounts. */
+  /** The host in the public URL of the accounts API. */
   accountsHost: z.string().default('localhost'),
   regions: z.array(region).min(1),
-  /** One more region, which may come and go. */
+  /** An extra region that can be added and removed. */
   witness: region.optional(),
 });
 type RingFile = z.infer<typeof ringFile>;
 
-/** A node that stops writes its memory to disk before. */
+/** Allows for a stopping node to flush its memtables. */
 const SUPERVISOR_MS_MAX = 90_000;
 
-/** @throws ClusterRefused that names each member of the file that is wrong. */
+/** @throws ClusterRefused listing each invalid field. */
 export function ringFileTarget(
   file: string,
   { contact, awayFrom }: { readonly contact: Endpoint | undefined; readonly awayFrom?: string },
@@ -87,7 +89,7 @@ export function ringFileTarget(
   };
 }
 
-/** @throws ClusterRefused that names each member of the file that is wrong. */
+/** @throws ClusterRefused listing each invalid field. */
 export function readRingFile(file: string): RingFile {
   const path = resolve(file);
   let value: unknown;
@@ -98,8 +100,8 @@ export function readRingFile(file: string): RingFile {
   }
   const parsed = ringFile.safeParse(value);
   if (parsed.success) return parsed.data;
-  const faults = parsed.error.issues.map(({ path: at, message }) => `${at.join('.') || 'the whole'}: ${message}`);
-  throw new ClusterRefused(`ring file ${path} does not describe a ring: ${faults.join('; ')}`);
+  const faults = parsed.error.issues.map(({ path: at, message }) => `${at.join('.') || '(root)'}: ${message}`);
+  throw new ClusterRefused(`ring file ${path} is invalid: ${faults.join('; ')}`);
 }
 
 function backupsIn({ backupsFolder: folder }: RingFile): Backups {
@@ -123,13 +125,13 @@ function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): RingHo
     raise: async ({ name }) => {
       await act(name, 'start');
     },
-    // A node's settings are made anew at each start, from the same sources that ask here.
+    // A local node is always current, because each start renders its settings from this same source tree.
     machine: async ({ name }) => {
       const { nodes: processes } = supervisorStatus.parse(
         JSON.parse(await askSupervisor(supervisor, 'GET', '/status')),
       );
       const pid = processes.find((one) => one.name === name)?.pid;
-      if (pid === undefined) throw new Error('its process does not run');
+      if (pid === undefined) throw new Error('its process is not running');
       return { id: `process ${pid}`, isCurrent: true };
     },
     renew: async ({ name }) => {
@@ -160,11 +162,11 @@ function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): RingHo
 
 const supervisorStatus = z.object({ nodes: z.array(z.object({ name: z.string(), pid: z.int().optional() })) });
 
-/** @returns its answer. @throws Error with what the supervisor says. */
+/** @returns the response body. @throws Error with the supervisor's message. */
 function askSupervisor(socketPath: string, method: 'GET' | 'POST', path: string): Promise<string> {
   return new Promise((done, failed) => {
     const asked = request({ socketPath, method, path, signal: AbortSignal.timeout(SUPERVISOR_MS_MAX) });
-    asked.once('error', (cause) => failed(new Error(`the supervisor at ${socketPath} does not answer`, { cause })));
+    asked.once('error', (cause) => failed(new Error(`the supervisor at ${socketPath} is not responding`, { cause })));
     asked.once('response', async (response) => {
       const text = (await response.setEncoding('utf8').toArray()).join('');
       if (response.statusCode === 200) done(text);

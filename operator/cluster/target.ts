@@ -1,4 +1,4 @@
-/** The ring that a command works on: an environment's, or one that a file describes. */
+/** Resolves the Cassandra cluster that a command targets, from an environment name or a `--ring` file. */
 
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import type { RingLogin, RingLogins, RingRole } from '../../app/operator/cluster/logins.ts';
@@ -8,51 +8,54 @@ import type { RingPlan } from '../../app/operator/cluster/ring-plan.ts';
 import type { RingContact } from '../../app/operator/cluster/ring-session.ts';
 import type { Endpoint } from '../../app/operator/options.ts';
 
-/** Operators put it on a copy of a snapshot. Its value is the time of the original. */
+/** Operators set this tag on a snapshot copy. Its value is the time of the original snapshot. */
 export const BACKUP_TIME_TAG = 'picl-idp:backup-time';
 
 export interface Backup {
   readonly id: string;
-  /** The moment whose rows it has, in ms. */
+  /** The point in time of the backup's data, in ms. */
   readonly at: number;
 }
 
-/** By the names of the nodes that have backups, or should have. */
+/** Backups by node name. Includes nodes that should have backups but have none. */
 export type Backups = ReadonlyMap<string, readonly Backup[]>;
 
 export interface RingTarget {
-  /** How a command names it: `prod`, or `--ring FILE`. */
+  /** The command-line arguments that select this target: `prod`, or `--ring FILE`. */
   readonly named: string;
   readonly plan: RingPlan;
-  /** Where operators reach the ring by CQL. */
+  /** The preferred CQL endpoint. */
   readonly contact: RingContact;
-  /** Where else, when nobody answers there: for work that goes on while each node restarts. A balancer needs none. */
+  /** Fallback endpoints, for example during a rolling restart. Empty if `contact` is a load balancer. */
   readonly otherContacts: readonly RingContact[];
-  /** @param at in ms, for a ring that went back to then: `before` is the login of that time, where secrets remember it. */
+  /**
+   * @param at the time of a restored backup, in ms. `before` is then the login of that time, if the secret's history
+   * has it.
+   */
   login(role: RingRole, at?: number): Promise<RingLogin>;
   openHosts(): RingHosts;
   readBackups(): Promise<Backups>;
-  /** Where the dbwriters of each region keep its journal, as `openJournal` takes it. */
+  /** Each region's journal location, in the format that `openJournal` accepts. */
   readonly journals: ReadonlyMap<string, string>;
-  /** The host in the addresses by which token servers know accounts. */
+  /** The host part of the account identifiers that token servers use. */
   readonly accountsHost: string;
 }
 
-/** The command that makes a ring what it is planned to be. */
+/** Returns the `cluster init` command line for a target. */
 export function initCommand({ named }: Pick<RingTarget, 'named'>): string {
   return `npx picl-idp cluster init ${named}`;
 }
 
 export interface TargetOptions {
   readonly environment: string | undefined;
-  /** A file that describes a ring. */
+  /** Path of a JSON file that describes the cluster. */
   readonly ring: string | undefined;
   readonly contact: Endpoint | undefined;
   /** A lost region, in which no AWS service is called. @default - none */
   readonly awayFrom?: string;
 }
 
-/** @throws ClusterRefused unless either an environment or a file is named; the errors of reading it. */
+/** @throws ClusterRefused unless exactly one of `environment` and `ring` is set; errors from loading it. */
 export async function openTarget(options: TargetOptions): Promise<RingTarget> {
   const { environment, ring, ...others } = options;
   requireOne(options);
@@ -67,11 +70,11 @@ export async function openTarget(options: TargetOptions): Promise<RingTarget> {
   return environmentTarget(loadEnvironment(environment ?? ''), others);
 }
 
-/** @throws ClusterRefused unless either an environment or a file is named. */
+/** @throws ClusterRefused unless exactly one of `environment` and `ring` is set. */
 export function requireOne({ environment, ring }: Pick<TargetOptions, 'environment' | 'ring'>): void {
   if ((environment === undefined) !== (ring === undefined)) return;
   throw new ClusterRefused(
-    'which ring: name an environment (picl-idp region: by --environment ENV), or a file by --ring FILE, and not both',
+    'specify either an environment (--environment ENV for picl-idp region) or --ring FILE, but not both',
   );
 }
 

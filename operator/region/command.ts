@@ -1,4 +1,4 @@
-/** `picl-idp region`: declaring a region lost, and taking it back. */
+/** Defines the `picl-idp region` commands: `fence` and `unfence`. */
 
 import { Command, Option } from 'commander';
 import { jsonOption } from '../../app/operator/options.ts';
@@ -7,15 +7,15 @@ import type { FenceOptions } from './fence.ts';
 
 export function regionCommand(): Command {
   const region = new Command('region').description(
-    'Declares a region lost, so that the others decide without it; or takes it back.',
+    'Fences a lost region so that the others serve without it, or lifts the fence.',
   );
   region.addCommand(
     fenceCommand(
       'fence',
-      'Declares a region lost. Says what that means before it acts, and the way back after.',
-    ).option('--reason <text>', 'stored with the fence, for operators who wonder later', ''),
+      'Declares a region lost. Prints the consequences first, and the recovery steps afterwards.',
+    ).option('--reason <text>', 'a note for other operators, stored with the fence', ''),
   );
-  region.addCommand(fenceCommand('unfence', 'Takes a region back, when it is up and repaired.'));
+  region.addCommand(fenceCommand('unfence', 'Returns a region to service once it is up and repaired.'));
   return region;
 }
 
@@ -26,8 +26,8 @@ function fenceCommand(verb: 'fence' | 'unfence', description: string): Command {
     .addOption(new Option('--environment <name>', 'for example prod'))
     .addOption(ringOption())
     .addOption(contactOption())
-    .option('--yes', 'do not ask', false)
-    .option('--dry-run', 'only print what it would mean', false)
+    .option('--yes', 'skip the confirmation prompt', false)
+    .option('--dry-run', 'print the consequences without changing anything', false)
     .addOption(unreadAssemblyOption())
     .addOption(jsonOption())
     .action(async (region: string, options: FenceOptions) => {

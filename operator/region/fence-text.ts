@@ -1,4 +1,4 @@
-/** What a fence means, as the operator reads it before and after. */
+/** The explanations that `region fence` and `region unfence` print. */
 
 import { type Replication, serialMajority } from '../../app/operator/cluster/ring-plan.ts';
 import { HINTS_HOURS } from '../cluster/alive.ts';
@@ -6,9 +6,9 @@ import { HINTS_HOURS } from '../cluster/alive.ts';
 export interface FenceMeaning {
   readonly ring: string;
   readonly region: string;
-  /** The regions that go on serving. */
+  /** The regions that keep serving. */
   readonly others: readonly string[];
-  /** The replication of `picl_claims`, as the ring has it. */
+  /** The actual replication of `picl_claims`. */
   readonly claims: Replication;
 }
 
@@ -17,38 +17,38 @@ export function fenceMeans({ ring, region, others, claims }: FenceMeaning): read
   const { left, needed } = serialMajority(claims, region);
   const decisions =
     left >= needed
-      ? `they go on while ${region} is away (replicas left: ${left}, needed: ${needed})`
-      : `they answer 503 until ${region} is back, fence or not (replicas left: ${left}, needed: ${needed})`;
+      ? `they stay available while ${region} is down (replicas left: ${left}, needed: ${needed})`
+      : `they return 503 until ${region} is back, with or without a fence (replicas left: ${left}, needed: ${needed})`;
   return [
-    `To fence ${region} of ${ring} means:`,
-    `- Services of ${going} no longer ask ${region} before they refuse, and know of this within 5 s; nothing is deployed.`,
-    `- What ${region} stored last and did not replicate is unknown to ${going}: requests that need it are refused for good, no longer with 503. It comes back with ${region}.`,
-    `- Services that still run in ${region} answer 503 to everything from the moment at which they read this.`,
-    `- Sign-up, verification, passwords and deletion need a majority of all replicas: ${decisions}.`,
-    `- Traffic is not moved by this: health checks and DNS do that.`,
+    `Effects of fencing ${region} of ${ring}:`,
+    `- Within 5 s, services in ${going} stop checking ${region} before they reject a request. No deployment is needed.`,
+    `- Writes that ${region} had not replicated are missing in ${going} until it returns. Requests that need them are rejected instead of getting 503.`,
+    `- Services that still run in ${region} return 503 to every request once they read the fence.`,
+    `- Sign-up, verification, passwords and deletion need a global quorum: ${decisions}.`,
+    `- The fence does not move traffic. Health checks and DNS do that.`,
   ];
 }
 
 export function unfenceMeans({ ring, region, others }: FenceMeaning): readonly string[] {
   const going = others.join(' and ');
   return [
-    `To unfence ${region} of ${ring} means:`,
-    `- Services of ${going} ask ${region} again before they refuse, within 5 s: while it does not answer, they answer 503 in place of refusals.`,
-    `- Services of ${region} serve again, with what its ring nodes have: a session or a password that ended elsewhere is still good there, unless hints or a repair brought them its end.`,
+    `Effects of unfencing ${region} of ${ring}:`,
+    `- Within 5 s, services in ${going} check ${region} again before they reject a request. If it does not respond, they return 503.`,
+    `- Services in ${region} serve from their local data again. Sessions and passwords revoked elsewhere stay valid there until hints or a repair arrive.`,
   ];
 }
 
-/** @param command how the operator called this, without verb and region. */
+/** @param command the arguments that select the cluster, such as `--environment prod`. */
 export function wayBack({ region }: FenceMeaning, command: string): readonly string[] {
   return [
-    `The way back, when ${region} is there again, in this order:`,
-    `1. all ring nodes of ${region} up (picl-idp doctor says so);`,
-    `2. a full repair of each of them, when they were away for more than ${HINTS_HOURS} h (picl-idp ring repair);`,
+    `To recover once ${region} is available again:`,
+    `1. start all Cassandra nodes in ${region} (check with picl-idp doctor);`,
+    `2. repair each of them if they were down for more than ${HINTS_HOURS} h (picl-idp ring repair);`,
     `3. picl-idp region unfence ${region} ${command};`,
-    `4. traffic: a small DNS weight first, then all of it.`,
+    `4. restore traffic, starting with a small DNS weight.`,
   ];
 }
 
 export function afterUnfence({ region }: FenceMeaning): readonly string[] {
-  return [`Next: traffic to ${region} by a small DNS weight first, then all of it.`];
+  return [`Next: restore traffic to ${region}, starting with a small DNS weight.`];
 }

@@ -1,4 +1,4 @@
-/** `picl-idp region fence` and `unfence`: one row, which services read within seconds. */
+/** Runs `picl-idp region fence` and `unfence`. A fence is a Cassandra row that services pick up within seconds. */
 
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import { readReplication, regionsWithRows } from '../../app/operator/cluster/replication.ts';
@@ -30,14 +30,14 @@ interface FenceRequest {
 
 interface FenceParts {
   readonly output: Output;
-  /** @returns the answer; undefined without a terminal. */
+  /** Prompts the operator. Resolves to undefined if there is no terminal. */
   readonly ask: (question: string) => Promise<string | undefined>;
 }
 
 /** With `fenced` false, `at` is when the fence was lifted. */
 interface FenceRow extends Fence {
   readonly fenced: boolean;
-  /** When the row was written, in microseconds by its writer's clock. */
+  /** The row's write timestamp, in microseconds on the writer's clock. */
   readonly writtenAt: number;
 }
 
@@ -47,7 +47,10 @@ type Outcome = 'already' | 'would' | 'done';
 const SCOPE = 'all';
 const REASON_CHARACTERS_MAX = 200;
 
-/** @throws ClusterRefused when the change is not allowed or not confirmed; the errors of connecting. Then nothing was changed. */
+/**
+ * @throws ClusterRefused if the change is not allowed or not confirmed; connection errors. Nothing is changed in these
+ * cases.
+ */
 export async function fenceAndPrint(
   wish: FenceRequest,
   options: FenceOptions,
@@ -70,7 +73,7 @@ export async function fenceAndPrint(
     const outcome = await changeFence(session, wish, { plan, meaning, reason, yes, dryRun, print, ask });
     const rows = await readFences(session);
     const fenced = activeFence(rows, await regionsWithRows(session))?.region === wish.region;
-    // A region's row counts only if it agrees with the active fence: the row of a void fence does not.
+    // Ignore a row that contradicts the active fence, such as a fence that is inactive because an older one exists.
     const fence = rows.find((row) => row.region === wish.region && row.fenced === fenced);
     const { at, reason: why } = fence ?? { at: null, reason: '' };
     if (json) output.log(JSON.stringify({ ring: plan.name, region: wish.region, outcome, fenced, at, reason: why }));
@@ -109,43 +112,42 @@ async function changeFence(
 
 function refuseUnknown(region: string, plan: RingPlan): void {
   const serving = servingRegions(plan);
-  if (serving.length < 2)
-    throw new ClusterRefused(`${plan.name} serves from one region: there is none to go on without it`);
+  if (serving.length < 2) throw new ClusterRefused(`${plan.name} has only one serving region, so it cannot be fenced`);
   if (serving.includes(region)) return;
-  throw new ClusterRefused(`region: got "${region}", allowed: ${serving.join(', ')}, which serve`);
+  throw new ClusterRefused(`region: got "${region}", allowed: ${serving.join(', ')} (the serving regions)`);
 }
 
-/** Refuses a connection to the region in question: a lost region cannot decide that its own data no longer counts. */
+/** Requires a connection to another serving region, because a lost region cannot fence itself. */
 async function refuseFromWithin(session: RingSession, region: string, plan: RingPlan): Promise<void> {
   const [local] = await session.read('SELECT data_center FROM system.local');
   const here = String(local?.['data_center']);
   if (here !== region && servingRegions(plan).includes(here)) return;
   throw new ClusterRefused(
-    `the ring node that answers stands in ${here}: connect to a region that goes on, by --contact HOST:PORT of one of its ring nodes`,
+    `connected to a Cassandra node in ${here}: use --contact HOST:PORT to connect to a region that keeps serving`,
   );
 }
 
-/** Two regions serve: with both fenced, neither would. */
+/** There are two serving regions, so a second fence would stop the service. */
 function refuseLastRegion(standing: Fence | undefined): void {
   if (standing === undefined) return;
-  throw new ClusterRefused(`${standing.region} is fenced: unfence it first, at least one region goes on`);
+  throw new ClusterRefused(`${standing.region} is fenced: unfence it first, because one region must keep serving`);
 }
 
-/** A region whose rows nobody can read would turn every refusal of the others into a 503. */
+/** Requires a quorum of the region's nodes. Otherwise, every rejection in the other regions would become a 503. */
 async function refuseOfLost(session: RingSession, region: string, plan: RingPlan): Promise<void> {
   const nodes = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
   const silent = await silentNodes(session, { nodes, clock: systemClock });
   if (2 * (nodes.length - silent.length) > nodes.length) return;
   const names = silent.map(({ name, address }) => `${name} at ${address}`);
   throw new ClusterRefused(
-    `${region} is not back: ${names.join(', ')} gives no sign of life: raise and repair it first`,
+    `${region} is still down: no heartbeat from ${names.join(', ')}: start and repair its nodes first`,
   );
 }
 
 async function meaningOf(session: RingSession, region: string, plan: RingPlan): Promise<FenceMeaning> {
   const claims = await readReplication(session, 'picl_claims');
   if (claims?.strategy !== 'data-centres')
-    throw new ClusterRefused('the ring has no schema: run picl-idp cluster init');
+    throw new ClusterRefused('the cluster has no schema: run picl-idp cluster init');
   const others = servingRegions(plan).filter((name) => name !== region);
   return { ring: plan.name, region, others, claims: claims.replicas };
 }
@@ -153,11 +155,11 @@ async function meaningOf(session: RingSession, region: string, plan: RingPlan): 
 async function confirm({ region, verb }: FenceRequest, ask: FenceParts['ask']): Promise<void> {
   const answer = await ask(`Type the region's name to ${verb} it: `);
   if (answer === region) return;
-  const why = answer === undefined ? 'nobody is at a terminal to confirm it; --yes does' : `got "${answer}"`;
-  throw new ClusterRefused(`${region} is left as it is: ${why}`);
+  const why = answer === undefined ? 'there is no terminal to confirm on; pass --yes' : `got "${answer}"`;
+  throw new ClusterRefused(`${region} was not changed: ${why}`);
 }
 
-/** Reads also the fences that another region has not replicated yet, if it answers. */
+/** Reads at EACH_QUORUM to include fences that have not replicated yet, and falls back to LOCAL_QUORUM. */
 async function readFencesOfAll(session: RingSession): Promise<readonly FenceRow[]> {
   return readFences(session, 'each-quorum').catch((error: unknown) => {
     if (error instanceof StoreUnavailable) return readFences(session);
@@ -187,12 +189,12 @@ async function readFences(
 async function write(session: RingSession, { region, verb }: FenceRequest, reason: string): Promise<void> {
   const fenced = verb === 'fence';
   const before = await readFences(session, fenced ? 'local-quorum' : 'each-quorum');
-  // A void fence would become active as soon as the older one is lifted, so one write lifts both.
+  // An inactive second fence would take effect once the older one is lifted, so lift both in one write.
   const regions = fenced
     ? [region]
     : before.filter((row) => row.fenced || row.region === region).map((row) => row.region);
   const at = Date.now();
-  // Later than the timestamps of the rows that it changes: a writer whose clock ran ahead must not shadow this write.
+  // Exceed the existing timestamps, so that an earlier writer with a fast clock cannot shadow this write.
   const timestamp = Math.max(at * 1000, ...before.map(({ writtenAt }) => writtenAt + 1));
   await session.write(
     'UPDATE picl.fences USING TIMESTAMP ? SET fenced = ?, at = ?, reason = ? WHERE scope = ? AND region IN ?',
@@ -200,7 +202,7 @@ async function write(session: RingSession, { region, verb }: FenceRequest, reaso
   );
   const written = (await readFences(session)).filter((row) => row.fenced === fenced && row.at === at);
   if (written.length === regions.length) return;
-  throw new ClusterRefused(`somebody else changed the fence of ${region} at the same time: look at it again`);
+  throw new ClusterRefused(`the fence of ${region} was changed concurrently: check its state again`);
 }
 
 function closing(

@@ -1,4 +1,4 @@
-/** `picl-idp ring`: a ring that stands, for the years after `cluster init`. */
+/** Defines the `picl-idp ring` commands, which maintain a running Cassandra cluster. */
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { jsonOption } from '../../app/operator/options.ts';
@@ -10,7 +10,7 @@ import type { StatusOptions } from './status/command.ts';
 
 export function ringCommand(): Command {
   return new Command('ring')
-    .description('Looks after a ring that stands: restarts, repairs, replaces, grows, restores and upgrades it.')
+    .description('Maintains the Cassandra cluster: restarts, repairs, replaces, adds, restores and upgrades nodes.')
     .addCommand(statusCommand())
     .addCommand(rollCommand())
     .addCommand(repairCommand())
@@ -24,7 +24,7 @@ export function ringCommand(): Command {
 
 function statusCommand(): Command {
   return new Command('status')
-    .description('Shows every ring node and what it needs, on one page. Exit code 1 when one needs something.')
+    .description('Shows the status of every Cassandra node. Exits with 1 if a node needs attention.')
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
     .addOption(jsonOption())
@@ -36,28 +36,28 @@ function statusCommand(): Command {
 
 function rollCommand(): Command {
   return workCommand('roll', async () => (await import('./roll/command.ts')).rollAndPrint)
-    .description('Restarts the ring nodes that wait for it, one after the other, while clients go on.')
-    .option('--node <name>', 'only this one, whether it waits for a restart or not')
-    .option('--all', 'also nodes that wait for nothing', false)
-    .option('--started-before <time>', 'also nodes that wait for nothing, if they started before this time', readTime);
+    .description('Does a rolling restart of the Cassandra nodes that have pending changes.')
+    .option('--node <name>', 'restart only this node, even without pending changes')
+    .option('--all', 'also restart nodes without pending changes', false)
+    .option('--started-before <time>', 'also restart nodes that started before this time', readTime);
 }
 
 function repairCommand(): Command {
   return new Command('repair')
-    .description('Compares all replicas of all rows, and gives each what it misses, while clients go on.')
+    .description('Runs a full Cassandra repair. The service stays available.')
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
     .addOption(contactOption())
-    .option('--node <name>', 'only the rows that this one has, all of them')
+    .option('--node <name>', 'repair only the ranges that this node replicates')
     .option(
       '--begun <time>',
-      'go on with a repair that began then: what was repaired by hand since is left out',
+      'resume a repair that started at this time, skipping what was repaired manually since',
       readTime,
     )
     .addOption(jsonOption())
     .addHelpText(
       'after',
-      '\nRing nodes repair their rows every three days without it. Run it for a node that was away for more than three hours.',
+      '\nScheduled repairs run every three days. Run this command after a node was down for more than three hours.',
     )
     .action(async (environment: string | undefined, options: RepairOptions) => {
       const { repairAndPrint } = await import('./repair/command.ts');
@@ -67,40 +67,45 @@ function repairCommand(): Command {
 
 function replaceCommand(): Command {
   return workCommand('replace', async () => (await import('./replace/command.ts')).replaceAndPrint)
-    .description('Gives a ring node whose volume is lost or unreadable all its rows again, from the other nodes.')
+    .description('Rebuilds a Cassandra node whose volume is lost or corrupt, by streaming from its peers.')
     .requiredOption('--node <name>', 'for example ring-2')
-    .option('--new-volume', 'gives it an empty volume first, in place of one that is lost or unreadable', false);
+    .option('--new-volume', "first replace the node's volume with an empty one", false);
 }
 
 function addCommand(): Command {
   return workCommand('add', async () => (await import('./add/command.ts')).addAndPrint)
-    .description('Brings planned nodes into a ring that has accounts: nodes of a region, a witness, or a whole region.')
-    .addHelpText('after', 'Plan the nodes in regions/ and deploy them first.');
+    .description('Adds planned nodes to a cluster that has data: single nodes, a witness or a region.')
+    .addHelpText('after', 'Declare the nodes in regions/ and deploy them first.');
 }
 
 function removeCommand(): Command {
   return workCommand('remove', async () => (await import('./remove/command.ts')).removeAndPrint)
-    .description('Has nodes leave the ring for good: one of several in its rack, a witness, or a region that is lost.')
-    .option('--node <name>', 'alive or dead, for example ring-7')
-    .addOption(new Option('--region <name>', 'one that is fenced, and whose volumes are lost').conflicts('node'));
+    .description('Permanently removes a node that shares its rack, a witness, or a lost region.')
+    .option('--node <name>', 'the node to remove, up or down, for example ring-7')
+    .addOption(new Option('--region <name>', 'a fenced region whose volumes are lost').conflicts('node'));
 }
 
 function restoreCommand(): Command {
   return workCommand('restore', async () => (await import('./restore/command.ts')).restoreAndPrint)
-    .description('Puts one node or the whole ring back to a backup. Without --node and --all it lists the backups.')
-    .option('--backup <time>', 'as it is listed, or its day: 2026-12-24')
-    .option('--node <name>', 'this one, in a ring that goes on: nothing is lost')
-    .addOption(new Option('--all', 'the whole ring: what was written since is lost').default(false).conflicts('node'))
-    .option('--though-unrecorded', 'with --all: also when the journal lacks some of what was ended since', false);
+    .description('Restores one node or the entire cluster from a backup. Without --node or --all, lists the backups.')
+    .option('--backup <time>', 'the backup time as listed, or its date, such as 2026-12-24')
+    .option('--node <name>', 'restore this node into the running cluster, without data loss')
+    .addOption(
+      new Option('--all', 'restore all nodes, losing writes since the backup').default(false).conflicts('node'),
+    )
+    .option('--though-unrecorded', 'with --all: continue even if the journal is incomplete', false);
 }
 
 function upgradeCommand(): Command {
   return workCommand('upgrade', async () => (await import('./upgrade/command.ts')).upgradeAndPrint).description(
-    'Brings the ring to a new major version of Cassandra, once its images are deployed.',
+    'Upgrades the cluster to a new major version of Cassandra. Deploy the new images first.',
   );
 }
 
-/** A command that says what it will do, and asks. @param load is called when it runs, so that `--help` stays fast. */
+/**
+ * Defines a command that requires confirmation. @param load imports the implementation lazily, so that `--help` stays
+ * fast.
+ */
 function workCommand<Options>(
   name: string,
   load: () => Promise<(environment: string | undefined, options: Options, context: Terminal) => Promise<void>>,
@@ -109,10 +114,10 @@ function workCommand<Options>(
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
     .addOption(contactOption())
-    .option('--yes', 'do not ask', false)
+    .option('--yes', 'skip the confirmation prompt', false)
     .option('--dry-run', 'only print what would happen', false)
     .addOption(jsonOption())
-    .addHelpText('after', '\nStop it at any moment and run it again, also from another machine: it goes on from there.')
+    .addHelpText('after', '\nYou can interrupt this command at any time. Run it again, from any host, to resume.')
     .action(async (environment: string | undefined, options: Options) => {
       const [work, { askOnTerminal }] = await Promise.all([load(), import('../this-process.ts')]);
       await work(environment, options, { output: console, ask: askOnTerminal });
@@ -121,16 +126,16 @@ function workCommand<Options>(
 
 function cqlCommand(): Command {
   return new Command('cql')
-    .description('Runs CQL as the role operator: what is typed, what comes through a pipe, or one statement.')
+    .description('Runs CQL as the operator role: interactively, from a pipe, or from --execute.')
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
     .addOption(contactOption())
     .option(
       '--execute <statement>',
-      'only this; the shell keeps it in its history, so let passwords come through a pipe',
+      'run this statement; pipe statements with passwords instead, to keep them out of the shell history',
     )
     .addOption(jsonOption())
-    .addHelpText('after', '\nA statement ends with a semicolon. Nothing that is typed is written to a file.')
+    .addHelpText('after', '\nEnd each statement with a semicolon. No history file is written.')
     .action(async (environment: string | undefined, options: CqlOptions) => {
       const { runCql } = await import('./cql/command.ts');
       process.exitCode = await runCql(environment, options, { input: process.stdin, output: console });

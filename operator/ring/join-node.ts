@@ -1,4 +1,4 @@
-/** Has a node without rows join its ring: for commands that replace nodes, and for those that add some. */
+/** Joins an empty node to the cluster. Used when replacing, adding and restoring nodes. */
 
 import type { JoinMode } from '../../app/cassandra-node/configuration/joining.ts';
 import { ClusterRefused, gate } from '../../app/operator/cluster/gate.ts';
@@ -7,18 +7,18 @@ import { STEPS } from './step-names.ts';
 import { MACHINE_MS_MAX, type StepContext, takeStep } from './steps.ts';
 import { faultsOf, statusAtStart } from './survey.ts';
 
-/** At 24 MiB a second, 500 GiB. */
+/** Enough for 500 GiB at 24 MiB/s. */
 const STREAM_MS_MAX = 6 * 3_600_000;
 
 interface JoinOptions {
   readonly mode: JoinMode;
-  /** All that are in the ring once the node is. */
+  /** All cluster members once the node has joined, including the node. */
   readonly together: readonly PlannedNode[];
-  /** A run before had admitted it: by now it may have its rows. */
+  /** An interrupted run already admitted the node, so it may have finished streaming. */
   readonly mayHaveJoined: boolean;
 }
 
-/** Starts a node, and waits until it has its rows and all see it. @throws ClusterRefused, GateClosed */
+/** Starts a node, and waits until it has streamed its data and all peers see it. @throws ClusterRefused, GateClosed */
 export async function joinNode(
   node: PlannedNode,
   context: StepContext,
@@ -31,18 +31,20 @@ export async function joinNode(
     await gate({ what: `${name} with an empty volume`, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
       const state = await hosts.admit(node, mode);
       if (state === 'admitted' || state === 'joining' || (state === 'has-rows' && mayHaveJoined)) return undefined;
-      // Its machine is that of before, and ends.
-      if (state === 'has-rows' || state === 'restored') return 'its volume has rows';
-      throw new ClusterRefused(`the release of ${name} cannot join a ring with rows: picl-idp ring roll renews it`);
+      // This is still the old instance, which is terminating.
+      if (state === 'has-rows' || state === 'restored') return 'the attached volume still has data';
+      throw new ClusterRefused(
+        `the release on ${name} cannot join a cluster that has data: run picl-idp ring roll to update it`,
+      );
     });
   });
   await takeStep(STEPS.stream(name), context, (onWaiting) =>
-    gate({ what: `${name} with its rows`, msMax: STREAM_MS_MAX, clock, onWaiting }, async () => {
+    gate({ what: `stream data to ${name}`, msMax: STREAM_MS_MAX, clock, onWaiting }, async () => {
       const { operationMode } = await statusAtStart(hosts, node);
       if (operationMode === 'JOINING_FAILED') {
-        // It keeps what it has streamed, and fetches the rest at its next start.
+        // After a restart, Cassandra keeps the ranges that it has streamed and fetches the rest.
         await hosts.renew(node);
-        return 'a stream of rows broke off: it starts again';
+        return 'streaming failed: restarting the node';
       }
       if (operationMode !== 'NORMAL') return `it is ${operationMode}`;
       return faultsOf(hosts, together);

@@ -1,4 +1,7 @@
-/** A turn with the whole ring: of all who want to restart, replace or add ring nodes, one works at a time. */
+/**
+ * The cluster-wide operator lock, which serializes `ring` commands. It is one row, updated with LWTs and kept alive by
+ * a heartbeat.
+ */
 
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../app/operator/cluster/gate.ts';
@@ -9,46 +12,46 @@ import { StoreUnavailable } from '../../app/storage/errors.ts';
 import type { ResumeState } from './resume-state.ts';
 
 export interface ClusterLock {
-  /** What a run before had begun and not ended when it was stopped; undefined when it ended well. */
+  /** The resume state of an interrupted run, or undefined if the previous run finished. */
   readonly previousState: string | undefined;
-  /** Records what is begun now, for whoever waits or goes on after a stop. @throws TurnLost; StoreUnavailable */
+  /** Stores the current stage, for waiting commands and for resuming. @throws TurnLost; StoreUnavailable */
   record(state: ResumeState): Promise<void>;
-  /** Gives the turn back. @param isDone whether nothing is left half done; else the next one is told of it. */
+  /** Releases the lock. @param isDone if false, the resume state is kept for the next holder. */
   release(isDone: boolean): Promise<void>;
 }
 
 export interface LockOptions {
-  /** Opens a connection for a few statements: one that is kept would end with the ring node that it is to. */
+  /** Opens a short-lived session. A long-lived one would break when its node restarts. */
   readonly open: () => Promise<RingSession>;
-  /** Addresses of all ring nodes. */
+  /** Addresses of all Cassandra nodes. */
   readonly nodes: readonly string[];
-  /** Addresses of those that may be down. @default - none */
+  /** Addresses of nodes that may be down. @default - none */
   readonly away?: readonly string[];
-  /** The name of this process, for others who wait. */
+  /** Identifies this process to waiting commands. */
   readonly runner: string;
   readonly clock: Clock;
   readonly onWaiting: (reason: string) => void;
-  /** Who gave no sign of life for so long is taken for dead. @default 180,000 */
+  /** The lock is taken over after this long without a heartbeat. @default 180,000 */
   readonly silentMsMax?: number;
 }
 
-/** Another process took the turn over while this one gave no sign of life. */
+/** Another process took over the lock after this one missed its heartbeats. */
 class TurnLost extends Error {
   override readonly name = 'TurnLost';
 }
 
-/** Longer than a ring node takes to restart: the turn's row may be out of reach meanwhile. */
+/** Longer than a node restart, during which the lock row may be unavailable. */
 const SILENT_MS_MAX = 180_000;
 const SIGN_EVERY_MS = 20_000;
-/** Each look opens a connection. */
+/** Each poll opens a connection. */
 const POLL_MS = 2000;
 const ANSWER_MS_MAX = 60_000;
-/** A node that has just been told of the table by another one may not know it yet. */
+/** Allows for a newly created table to propagate to every node. */
 const NEW_TABLE_MS_MAX = 10_000;
-/** The ring has a schema that nobody else changes now, or will not have one soon. */
+/** If the schema is not in agreement after this long, it will not be soon. */
 const AGREEMENT_MS_MAX = 10_000;
 
-/** Its id is a constant: if two machines created the table at once with random ids, the ring would have two tables of one name. */
+/** The ID is fixed, because concurrent CREATEs with random IDs would produce two tables with the same name. */
 const TABLE = `CREATE TABLE IF NOT EXISTS picl_claims.operator_turns (
   name text PRIMARY KEY,
   owner uuid,
@@ -63,13 +66,13 @@ interface TurnRow {
   readonly owner: string;
   readonly runner: string;
   readonly work: string;
-  /** A sign of life; 0 for a turn that was given back. */
+  /** Time of the last heartbeat, or 0 once the lock is released. */
   readonly at: number;
 }
 
 /**
- * Waits for the turn, and gives signs of life until it ends.
- * @returns undefined when the ring has no place yet to record turns, and cannot make one while its nodes disagree about the schema.
+ * Waits for the lock, then sends heartbeats until it is released.
+ * @returns undefined if the lock table is missing and a schema disagreement prevents creating it.
  * @throws StoreUnavailable
  */
 export async function acquireLock(options: LockOptions): Promise<ClusterLock | undefined> {
@@ -102,7 +105,7 @@ async function awaitTurn(options: LockOptions): Promise<Taken> {
     try {
       const taken = await withSession(options, attempt);
       if (taken !== undefined) return taken;
-      // Whoever has the turn restarts the node that was asked, or one that the answer needs.
+      // Tolerate errors for a while: the holder may restart our coordinator or a replica that the quorum needs.
       patientUntil = clock.now() + silentMsMax;
     } catch (error) {
       if (!(error instanceof StoreUnavailable) || clock.now() >= patientUntil) throw error;
@@ -111,14 +114,14 @@ async function awaitTurn(options: LockOptions): Promise<Taken> {
   }
 }
 
-/** @returns a function that tries once; its answer is undefined while somebody else has the turn. */
+/** Returns a function that makes one attempt. It resolves to undefined if another process holds the lock. */
 function createAttempt({ clock, runner, onWaiting }: LockOptions, silentMsMax: number) {
   const owner = randomUUID();
   const watch = watchSigns(clock.now);
   let previousState: string | undefined;
   return async (session: RingSession): Promise<Taken | undefined> => {
     const seen = await readTurn(session);
-    // Of a statement whose outcome was not known.
+    // An earlier LWT with an unknown outcome has succeeded.
     if (seen?.owner === owner) return { row: seen, previousState };
     const { isNew, silentMs } = watch(seen);
     const own = { owner, runner, at: Math.max(clock.now(), (seen?.at ?? 0) + 1) };
@@ -127,7 +130,7 @@ function createAttempt({ clock, runner, onWaiting }: LockOptions, silentMsMax: n
       previousState = seen.work || undefined;
       await isDecided(session, takeOver({ ...own, work: seen.work }, seen));
     } else {
-      if (isNew) onWaiting([`${seen.runner} works on it`, seen.work].filter((text) => text !== '').join(': '));
+      if (isNew) onWaiting([`${seen.runner} holds the lock`, seen.work].filter((text) => text !== '').join(': '));
       return undefined;
     }
     const row = await readTurn(session);
@@ -137,7 +140,7 @@ function createAttempt({ clock, runner, onWaiting }: LockOptions, silentMsMax: n
 
 function holdTurn({ row: taken, previousState }: Taken, { open, clock }: LockOptions): ClusterLock {
   let row = taken;
-  // What another command left half done outlasts work that records nothing, such as a repair.
+  // A command that records no state, such as a repair, must preserve another command's resume state.
   let hasBegun = false;
   let last: Promise<void> = Promise.resolve();
   const change = (next: Pick<TurnRow, 'work' | 'at'>) =>
@@ -145,17 +148,19 @@ function holdTurn({ row: taken, previousState }: Taken, { open, clock }: LockOpt
       await isDecided(session, sign(next, row.owner));
       const seen = await readTurn(session);
       if (seen?.owner !== row.owner)
-        throw new TurnLost(`${seen?.runner ?? 'nobody'} works on the ring now: run this again to wait for its end`);
+        throw new TurnLost(
+          `lost the lock to ${seen?.runner ?? 'another process'}: run this command again to wait for it`,
+        );
       row = seen;
     });
-  // One after the other: a sign of life that comes late must not undo what was recorded since.
+  // Serialize updates, so that a late heartbeat cannot overwrite a newer state.
   const inOrder = (deed: () => Promise<void>): Promise<void> => {
     const done = last.then(deed);
     last = done.catch(() => undefined);
     return done;
   };
   const timer = setInterval(() => {
-    // A sign that does not get through is given again.
+    // The next tick retries a failed heartbeat.
     inOrder(() => change({ work: row.work, at: clock.now() })).catch(() => undefined);
   }, SIGN_EVERY_MS).unref();
   return {
@@ -171,7 +176,7 @@ function holdTurn({ row: taken, previousState }: Taken, { open, clock }: LockOpt
   };
 }
 
-/** Tries again while no ring node answers: the one that does is perhaps just back. */
+/** Retries while the cluster is unavailable, for example just after a node restart. */
 async function untilAnswered(deed: () => Promise<void>, clock: Clock): Promise<void> {
   const until = clock.now() + ANSWER_MS_MAX;
   for (;;) {
@@ -184,7 +189,7 @@ async function untilAnswered(deed: () => Promise<void>, clock: Clock): Promise<v
   }
 }
 
-/** Makes the table unless it is there. @returns false when the ring cannot make it now. */
+/** Creates the lock table if it is missing. @returns false if a schema disagreement prevents that. */
 async function hasTable(session: RingSession, { nodes, away = [], clock }: LockOptions): Promise<boolean> {
   const found = await session.read(
     "SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'picl_claims' AND table_name = 'operator_turns'",
@@ -192,7 +197,8 @@ async function hasTable(session: RingSession, { nodes, away = [], clock }: LockO
   if (found.length > 0) return true;
   try {
     await awaitAgreement(session, { nodes, away, ...clock, waitMsMax: AGREEMENT_MS_MAX });
-    // Cassandra then writes its maker's rights in all regions, which can time out. A superuser needs none, and the next try finds the table made.
+    // Cassandra also grants the creator permissions in every region, which can time out. A superuser does not need
+    // them, and the retry finds that the table exists.
     await untilAnswered(() => session.change(TABLE), clock);
     await awaitAgreement(session, { nodes, away, ...clock });
     return true;

@@ -1,4 +1,4 @@
-/** No command takes a node away, or moves its rows, while another one is not well. */
+/** Health checks that run before a command stops a node or moves its data. */
 
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
@@ -6,13 +6,13 @@ import { requireOneMajor } from '../cluster/one-major.ts';
 import type { StepContext } from './steps.ts';
 import { faultsOf } from './survey.ts';
 
-/** Others may still see a node that has just ended. */
+/** Allows gossip to settle after a node has stopped. */
 const SETTLED_MS_MAX = 60_000;
 
 /**
- * With one replica missing and another away, a row has no majority.
- * @param why they must be well, for the refusal.
- * @throws ClusterRefused that names who is not well.
+ * Requires healthy nodes, because a row has no quorum if one replica is lost and another is down.
+ * @param why explains the requirement in the error message.
+ * @throws ClusterRefused naming the unhealthy nodes.
  */
 export async function requireWell(
   nodes: readonly PlannedNode[],
@@ -24,16 +24,16 @@ export async function requireWell(
     const faults = await faultsOf(hosts, nodes);
     if (faults === undefined) return;
     if (clock.now() >= until)
-      throw new ClusterRefused(`${why}, and these must be well: ${faults}; mend that, then run this again`);
+      throw new ClusterRefused(`${why}, but some are unhealthy: ${faults}; fix them, then run this command again`);
     await clock.sleep(1000);
   }
 }
 
-/** Rows of a node are about to move. @throws ClusterRefused unless the others are well, and can stream to each other. */
+/** @throws ClusterRefused unless the peers are healthy and run the same major version, which streaming requires. */
 export async function requireOthers(
   others: readonly PlannedNode[],
   { name, ...context }: Pick<StepContext, 'hosts' | 'clock'> & { readonly name: string },
 ): Promise<void> {
-  await requireWell(others, context, `the rows of ${name} are with the others`);
+  await requireWell(others, context, `the other nodes must supply the data of ${name}`);
   await requireOneMajor(context.hosts, others);
 }

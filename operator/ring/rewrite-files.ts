@@ -1,4 +1,4 @@
-/** Has a node write the files of its rows anew, keyspace by keyspace, while clients go on. */
+/** Runs `cleanup` or `upgradesstables` on a live node, one keyspace at a time. */
 
 import { gate } from '../../app/operator/cluster/gate.ts';
 import { KEYSPACES, type PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
@@ -16,13 +16,13 @@ export function rewriteFiles(
   const step = command === 'cleanup' ? STEPS.cleanup(node.name) : STEPS.upgradeSstables(node.name);
   return takeStep(step, context, async (onWaiting) => {
     const { keyspaces } = await hosts.ask(node, 'status');
-    // Cassandra's own keyspaces have old files too, and few rows.
+    // An upgrade includes the system keyspaces, which have old SSTables too. They are too small to need cleanup.
     const rewritten = command === 'cleanup' ? KEYSPACES.filter((name) => keyspaces.includes(name)) : keyspaces;
     for (const keyspace of rewritten) {
       const what = `${keyspace} of ${node.name}`;
       await gate({ what, msMax: KEYSPACE_MS_MAX, clock, onWaiting }, async () => {
         const { state } = await hosts.ask(node, command, { keyspace });
-        return state === 'done' ? undefined : `${what} is rewritten`;
+        return state === 'done' ? undefined : `rewriting ${what}`;
       });
     }
   });

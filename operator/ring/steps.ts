@@ -1,4 +1,4 @@
-/** The steps of a command on the ring, and their progress as people read it. */
+/** Runs the steps of a `ring` command and formats their progress. */
 
 import { type Clock, gate } from '../../app/operator/cluster/gate.ts';
 import type { RingHosts } from '../../app/operator/cluster/ring-hosts.ts';
@@ -7,9 +7,9 @@ import type { StepName } from './step-names.ts';
 
 export interface StepProgress extends StepName {
   readonly state: 'begun' | 'waiting' | 'warning' | 'done';
-  /** What is waited for, warned of, or was done. */
+  /** The wait reason, warning or result. */
   readonly detail?: string;
-  /** Of a step that is done. */
+  /** Duration of a finished step. */
   readonly seconds?: number;
 }
 
@@ -20,10 +20,10 @@ export interface StepContext {
   readonly onProgress: (progress: StepProgress) => void;
 }
 
-/** A machine that boots and takes its volume needs minutes. */
+/** An instance needs minutes to boot and attach its volume. */
 export const MACHINE_MS_MAX = 20 * 60_000;
 
-/** Reports a step's begin, what it waits for, and its end. @param run may return a text that says what it did. */
+/** Runs a step and reports its start, waits and completion. @param run may return a result message. */
 export async function takeStep(
   step: StepName,
   { clock, onProgress }: Pick<StepContext, 'clock' | 'onProgress'>,
@@ -40,7 +40,10 @@ export async function takeStep(
   });
 }
 
-/** A step that waits for as long as a machine may take. @param look returns what is still missing. */
+/**
+ * Runs a step that polls for up to the instance start timeout. The callback returns a reason to keep waiting, or
+ * undefined.
+ */
 export function awaitStep(
   step: StepName,
   context: StepContext,

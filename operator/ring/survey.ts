@@ -1,4 +1,4 @@
-/** Looks at every node of a ring at once: at its machine, and at what the node says of itself. */
+/** Checks the health of Cassandra nodes in parallel, from their instance state and their own reports. */
 
 import type { NodeOverview } from '../../app/cassandra-node/commands/overview.ts';
 import type { NodeStatus } from '../../app/cassandra-node/health/status.ts';
@@ -8,15 +8,15 @@ import { explain } from '../../app/operator/explain.ts';
 
 export interface NodeReport {
   readonly node: PlannedNode;
-  /** Undefined when it has none in service. */
+  /** Undefined if the node has no instance in service. */
   readonly machine: RingMachine | undefined;
-  /** Undefined when its machine does not answer. */
+  /** Undefined if the instance does not respond. */
   readonly overview: NodeOverview | undefined;
-  /** Why the node does not serve, or not everybody knows that it does; undefined for a node that is well. */
+  /** Why the node is not serving or is not seen by all peers. Undefined if it is healthy. */
   readonly fault: string | undefined;
 }
 
-/** Reports in the order of the nodes. Throws nothing: a node that cannot be looked at is at fault. */
+/** Returns one report per node, in order. Never throws: an unreachable node is reported as unhealthy. */
 export async function surveyRing(
   hosts: Pick<RingHosts, 'ask' | 'machine'>,
   nodes: readonly PlannedNode[],
@@ -25,7 +25,7 @@ export async function surveyRing(
   return seen.map((one) => ({ ...one, fault: faultOf(one, seen) }));
 }
 
-/** Who of some nodes is not well, and why; undefined when all are. */
+/** Describes the unhealthy nodes, or returns undefined if all are healthy. */
 export async function faultsOf(
   hosts: Pick<RingHosts, 'ask' | 'machine'>,
   nodes: readonly PlannedNode[],
@@ -34,11 +34,11 @@ export async function faultsOf(
   return unwell.map(({ node, fault }) => `${node.name}: ${fault}`).join('; ') || undefined;
 }
 
-/** The status of a node that may just be starting. @throws Error that says why it has none yet. */
+/** Reads the status of a node that may be starting. @throws Error explaining why it is not available yet. */
 export function statusAtStart(hosts: Pick<RingHosts, 'ask'>, node: PlannedNode): Promise<NodeStatus> {
   return hosts.ask(node, 'status').catch((error: unknown) => {
-    // What it says before it knows what it is asked for is long, and means nothing else.
-    throw /InstanceNotFound/.test(explain(error)) ? new Error('Cassandra starts') : error;
+    // This long JMX error only means that Cassandra has not registered its MBeans yet.
+    throw /InstanceNotFound/.test(explain(error)) ? new Error('Cassandra is starting') : error;
   });
 }
 
@@ -54,7 +54,7 @@ async function look(hosts: Pick<RingHosts, 'ask' | 'machine'>, node: PlannedNode
   }
 }
 
-/** A node of an older release knows its status alone. */
+/** Falls back to `status` on older releases, which lack the `overview` command. */
 async function askOverview(hosts: Pick<RingHosts, 'ask'>, node: PlannedNode): Promise<NodeOverview> {
   try {
     return await hosts.ask(node, 'overview');
@@ -74,15 +74,15 @@ const NOTHING_KNOWN: NodeOverview = {
   certificateDays: null,
   repairs: null,
   waitsForRestart: null,
-  unknown: { release: 'an older release, which tells its status alone' },
+  unknown: { release: 'an older release, which reports only its status' },
 };
 
 function faultOf({ node: { name, address }, overview, silence }: Seen, all: readonly Seen[]): string | undefined {
   if (overview === undefined) return silence;
   const { status, unknown } = overview;
-  if (status === null) return unknown['status'] ?? 'Cassandra does not answer';
+  if (status === null) return unknown['status'] ?? 'Cassandra is not responding';
   if (status.operationMode !== 'NORMAL') return `it is ${status.operationMode}`;
-  if (!status.nativeTransport) return 'it takes no clients';
+  if (!status.nativeTransport) return 'native transport is off';
   const others = all.filter(({ node }) => node.name !== name);
   const blind = others.filter((other) => other.overview?.status?.live.includes(address) === false);
   if (blind.length > 0) return `${blind.map(({ node }) => node.name).join(', ')} cannot see it`;

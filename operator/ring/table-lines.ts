@@ -1,6 +1,6 @@
-/** Rows as a table of text. */
+/** Formats rows as a plain-text table. */
 
-/** @param rows each with as many cells as there are headings. */
+/** @param rows must have one cell per heading. */
 export function* tableLines(headings: readonly string[], rows: readonly (readonly string[])[]): Iterable<string> {
   const widths = headings.map((heading, column) =>
     Math.max(heading.length, ...rows.map((cells) => cells[column]?.length ?? 0)),

@@ -1,15 +1,15 @@
-/** Why an operator's connection to the ring failed, in words that name the remedy. */
+/** Converts CQL connection failures into errors that explain the cause and the fix. */
 
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { RingLogin } from './logins.ts';
 import type { RingContact } from './ring-session.ts';
 
-/** The ring refuses this name and password. */
+/** Cassandra rejected the username or password. */
 export class LoginRefused extends Error {
   override readonly name = 'LoginRefused';
 }
 
-/** A server answered, but not as the ring must. A ring that does not answer may only be out of reach. */
+/** A server responded, but TLS or authentication is broken. Unlike a timeout, this cannot be a reachability problem. */
 export class RingAtFault extends StoreUnavailable {
   readonly what: string;
   readonly remedy: string;
@@ -20,19 +20,19 @@ export class RingAtFault extends StoreUnavailable {
   }
 }
 
-/** The members that an error of the driver, of TLS or of a socket may have. */
+/** Optional fields of driver, TLS and socket errors. */
 interface ConnectError extends Error {
   readonly code?: unknown;
   readonly innerErrors?: Readonly<Record<string, unknown>> | null;
   readonly cert?: { readonly subjectaltname?: string };
 }
 
-/** What Cassandra says of a wrong name or password, as opposed to its own failure to look them up. */
+/** Cassandra's message for wrong credentials, as opposed to a failure to look them up. */
 const WRONG_LOGIN = /are incorrect/;
 const UNTRUSTED = /^(SELF_SIGNED_CERT|DEPTH_ZERO|UNABLE_TO_|CERT_SIGNATURE)/;
 const OUT_OF_TIME = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/;
 
-/** @returns what to throw: LoginRefused, RingAtFault, or StoreUnavailable when no ring node answers. */
+/** @returns LoginRefused, RingAtFault, or StoreUnavailable if no node responds. */
 export function connectFault(
   error: unknown,
   { contact, login }: { contact: RingContact; login?: RingLogin },
@@ -41,33 +41,33 @@ export function connectFault(
   const endpoint = `${contact.host}:${contact.port}`;
   const { name, code, message, cert } = reason;
   if (name === 'AuthenticationError' && WRONG_LOGIN.test(message)) {
-    return new LoginRefused(`the ring refuses the password of role ${login?.username} in its secret`);
+    return new LoginRefused(`Cassandra rejected the password in the secret of role ${login?.username}`);
   }
   if (name === 'AuthenticationError') {
-    const what = `the ring at ${endpoint} cannot check logins: ${message}`;
-    return new RingAtFault({ what, remedy: 'raise the ring nodes that are down' });
+    const what = `Cassandra at ${endpoint} cannot check logins: ${message}`;
+    return new RingAtFault({ what, remedy: 'start the Cassandra nodes that are down' });
   }
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     const wanted = contact.certificateName ?? contact.host;
     return new RingAtFault({
-      what: `the certificate at ${endpoint} is not for ${wanted} but for ${cert?.subjectaltname ?? 'nobody'}`,
-      remedy: 'name a ring node or its balancer by --contact HOST:PORT',
+      what: `the certificate at ${endpoint} is not for ${wanted} but for ${cert?.subjectaltname ?? 'no name'}`,
+      remedy: 'pass a Cassandra node or its load balancer as --contact HOST:PORT',
     });
   }
   if (UNTRUSTED.test(String(code))) {
     return new RingAtFault({
-      what: `the certificate at ${endpoint} was not signed by the authority in the secret of role ${login?.username} (${code})`,
+      what: `the certificate at ${endpoint} was not signed by the CA in the secret of role ${login?.username} (${code})`,
       remedy: 'authorityPem of that secret must be the certificate of the secret ring-authority/clients',
     });
   }
   if (OUT_OF_TIME.test(String(code))) {
     return new RingAtFault({
       what: `the certificate at ${endpoint} is not valid now (${code})`,
-      remedy: 'renew it, or the authority that signed it, and look at the clocks of both machines',
+      remedy: 'renew the certificate or its CA, and check the clocks of both hosts',
     });
   }
   return new StoreUnavailable(
-    `no ring node answers at ${endpoint}: ${message}; raise the ring, or name another way to it by --contact HOST:PORT (docs/ring-operation.md says how to forward a port)`,
+    `no Cassandra node responds at ${endpoint}: ${message}; start the cluster, or pass another endpoint as --contact HOST:PORT (see docs/ring-operation.md for port forwarding)`,
   );
 }
 

@@ -1,13 +1,13 @@
-/** Waits until the ring is in a wanted state, with a timeout, and reports what is still missing. */
+/** Polls until the cluster meets a condition, with a timeout and progress reports. */
 
 import { explain } from '../explain.ts';
 
-/** A fault that waiting cannot fix. The message says what to do. */
+/** An error that waiting cannot fix. The message says what to do. */
 export class ClusterRefused extends Error {
   override readonly name = 'ClusterRefused';
 }
 
-/** The timeout passed. The message says what was still missing; running the command again goes on from there. */
+/** The wait timed out. The message names the unmet condition, and rerunning the command resumes from there. */
 class GateClosed extends Error {
   override readonly name = 'GateClosed';
 }
@@ -18,7 +18,7 @@ export interface Clock {
 }
 
 interface GateOptions {
-  /** What is waited for, for example `ring-2 in the ring`. */
+  /** Names the condition in the timeout error, for example `ring-2 in the cluster`. */
   readonly what: string;
   readonly msMax: number;
   readonly clock: Clock;
@@ -29,7 +29,8 @@ interface GateOptions {
 const POLL_MS = 1000;
 
 /**
- * @param look returns what is still missing; undefined when the gate is open. Its errors are reasons to wait, except ClusterRefused.
+ * Polls once per second. The callback returns a reason to keep waiting, or undefined once the condition is met. Errors
+ * other than ClusterRefused also count as reasons to wait.
  * @throws GateClosed, ClusterRefused
  */
 export async function gate(
@@ -43,7 +44,7 @@ export async function gate(
     if (reason === undefined) return;
     if (clock.now() >= until) {
       throw new GateClosed(
-        `${what}: not after ${Math.round(msMax / 1000)} s: ${reason}; fix that, then run this again: it goes on from here`,
+        `${what}: timed out after ${Math.round(msMax / 1000)} s: ${reason}; fix the cause, then run this command again to resume`,
       );
     }
     if (reason !== lastReason) onWaiting(reason);
@@ -52,7 +53,7 @@ export async function gate(
   }
 }
 
-/** Whether a gate is open now. @throws ClusterRefused */
+/** Checks the condition once. @throws ClusterRefused */
 export async function isOpen(look: () => Promise<string | undefined>): Promise<boolean> {
   return (await reasonToWait(look)) === undefined;
 }

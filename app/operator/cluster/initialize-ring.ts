@@ -1,4 +1,7 @@
-/** Makes a ring of its nodes, with logins and schema, by named steps that can be stopped at any moment and run again. */
+/**
+ * Initializes a Cassandra cluster: starts its nodes, then creates roles and schema. Every step can be interrupted and
+ * rerun.
+ */
 
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { type Clock, gate } from './gate.ts';
@@ -25,7 +28,7 @@ export interface StepProgress {
   readonly step: string;
   /** `already`: the step was done before. */
   readonly state: 'already' | 'begun' | 'waiting' | 'done';
-  /** What is waited for. */
+  /** The reason for waiting. */
   readonly detail?: string;
 }
 
@@ -34,26 +37,26 @@ export interface InitializeParts {
   readonly hosts: RingHosts;
   readonly contact: RingContact;
   readonly logins: RingLogins;
-  /** Nodes raised at once, after the first. */
+  /** Number of nodes to start concurrently, after the first. */
   readonly atOnce: number;
-  /** The process that runs the steps, shown to operators who wait for it: for example a host's name and a process id. */
+  /** Identifies this process to other operators who wait for it, for example by host name and PID. */
   readonly runner: string;
   readonly open: OpenRingSession;
   readonly clock: Clock;
-  /** Work on a ring with this release's schema, before services get their rights. @default - none */
+  /** Runs after the migrations and before services are granted permissions. @default - none */
   readonly beforeRights?: () => Promise<void>;
   readonly onProgress: (progress: StepProgress) => void;
 }
 
-/** Every node sees what a step did once its caches of logins and rights have expired. */
+/** Allows for the role and permission caches to expire on every node. */
 const SEEN_MS_MAX = 60_000;
 const ATTEMPTS_MAX = 5;
 const BETWEEN_ATTEMPTS_MS = 1000;
 
 /**
- * Runs what is not done yet, step after step; each reads from the ring itself whether it is done.
- * @returns the roles that are not planned, which somebody made by hand. They are left as they are.
- * @throws ClusterRefused, SchemaRefused when the ring is in a state that the next step cannot start from; GateClosed after a timeout.
+ * Runs the pending steps in order. Each step queries the cluster to determine whether it is done.
+ * @returns the names of manually created roles, which are left unchanged.
+ * @throws ClusterRefused or SchemaRefused if a step's precondition fails; GateClosed on a timeout.
  */
 export async function initializeRing({
   contact,
@@ -93,7 +96,7 @@ function stepsBeforeRights(parts: StepParts, atOnce: number): readonly Step[] {
   ];
 }
 
-/** Retries a step when ring nodes did not answer in time: they are busy with what the steps before made. */
+/** Retries a step after a timeout, because nodes may still be busy applying earlier steps. */
 async function takeWithRetries(
   step: Step,
   { clock, onProgress }: Pick<InitializeParts, 'clock' | 'onProgress'>,
@@ -122,7 +125,7 @@ async function takeStep(
   onProgress({ step, state: 'begun' });
   await run(onWaiting);
   await gate({ what: step, msMax: SEEN_MS_MAX, clock, onWaiting }, async () =>
-    (await isDone()) ? undefined : 'the ring does not show it yet',
+    (await isDone()) ? undefined : 'the change is not visible yet',
   );
   onProgress({ step, state: 'done' });
 }

@@ -1,4 +1,4 @@
-/** Checks that ring nodes are in the data centres and racks that are planned, and that each has tokens of its own. */
+/** Checks that each Cassandra node is in its planned data center and rack, and has unique tokens. */
 
 import type { RingPlan } from './ring-plan.ts';
 import type { RingSession } from './ring-session.ts';
@@ -8,7 +8,9 @@ interface LocationFault {
   readonly remedy: string;
 }
 
-/** Nodes in another data centre or rack than planned, and nodes that are not in the plan. Planned nodes that have not joined yet are no fault. */
+/**
+ * Reports misplaced nodes, unplanned nodes and duplicate tokens. Planned nodes that have not joined yet are ignored.
+ */
 export async function locationFaults(
   session: Pick<RingSession, 'read'>,
   { nodes }: RingPlan,
@@ -22,21 +24,21 @@ export async function locationFaults(
     if (node === undefined) {
       return [
         {
-          what: `the ring has a node at ${address} that is not planned`,
-          remedy: 'plan it, or have it leave by nodetool decommission',
+          what: `the cluster has an unplanned node at ${address}`,
+          remedy: 'add it to the configuration, or remove it with nodetool decommission',
         },
       ];
     }
-    const got = `data centre ${row['data_center']}, rack ${row['rack']}`;
-    const wanted = `data centre ${node.dataCentre}, rack ${node.rack}`;
+    const got = `data center ${row['data_center']}, rack ${row['rack']}`;
+    const wanted = `data center ${node.dataCentre}, rack ${node.rack}`;
     if (got === wanted) return [];
-    const what = `${node.name} at ${address} stands in ${got}, planned is ${wanted}`;
-    return [{ what, remedy: 'a node keeps its place for life: plan it where it is' }];
+    const what = `${node.name} at ${address} is in ${got}, expected ${wanted}`;
+    return [{ what, remedy: 'a node cannot move: configure its actual location' }];
   });
   return [...misplaced, ...sharedTokens(rows)];
 }
 
-/** Addresses of nodes that the asked one knows no tokens of: they are joining, or another node has all of theirs. */
+/** Returns the addresses of peers without tokens. Such a peer is still joining, or lost its tokens in a collision. */
 export async function nodesWithoutTokens(session: Pick<RingSession, 'read'>): Promise<readonly string[]> {
   const peers = await session.read('SELECT peer AS address, tokens FROM system.peers_v2');
   return peers
@@ -44,7 +46,10 @@ export async function nodesWithoutTokens(session: Pick<RingSession, 'read'>): Pr
     .map(({ address }) => String(address));
 }
 
-/** Nodes of older images, when raised at once, chose the same tokens. The ring gives them to one of the two, and the other has no rows. */
+/**
+ * With older images, nodes that started concurrently chose the same tokens. One node then owns them, and the other has
+ * no data.
+ */
 function sharedTokens(rows: Awaited<ReturnType<RingSession['read']>>): readonly LocationFault[] {
   const holders = new Map<string, string>();
   for (const { address, tokens } of rows) {
@@ -53,8 +58,8 @@ function sharedTokens(rows: Awaited<ReturnType<RingSession['read']>>): readonly 
       if (other !== undefined) {
         return [
           {
-            what: `the ring nodes at ${other} and ${address} have the same tokens, and one of them gets no rows`,
-            remedy: 'while the ring has no accounts, delete its volumes and raise it again, one node after the other',
+            what: `the Cassandra nodes at ${other} and ${address} have the same tokens, so one of them owns no data`,
+            remedy: 'if the cluster has no accounts yet, delete its volumes and start it again, one node at a time',
           },
         ];
       }

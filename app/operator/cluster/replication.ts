@@ -1,11 +1,11 @@
-/** How a keyspace is replicated, as the ring says and as CQL takes it. */
+/** Reads, compares and formats the replication settings of keyspaces. */
 
 import type { Replication } from './ring-plan.ts';
 import type { RingSession } from './ring-session.ts';
 
 export type KeyspaceReplication =
   | { readonly strategy: 'data-centres'; readonly replicas: Replication }
-  /** SimpleStrategy, which ignores data centres: Cassandra makes some of its own keyspaces so. */
+  /** SimpleStrategy, which ignores data centers. Some system keyspaces use it by default. */
   | { readonly strategy: 'simple'; readonly replicas: number }
   | { readonly strategy: 'other'; readonly name: string };
 
@@ -26,7 +26,10 @@ export async function readReplication(
   return { strategy: 'data-centres', replicas: Object.fromEntries(replicas) };
 }
 
-/** Regions that have rows of the keyspace in which clients are served, as the ring has it: during a change of regions the plan is ahead. */
+/**
+ * Returns the regions that currently replicate `picl`. They differ from the plan while a region is being added or
+ * removed.
+ */
 export async function regionsWithRows(session: Pick<RingSession, 'read'>): Promise<readonly string[]> {
   const found = await readReplication(session, 'picl');
   if (found?.strategy !== 'data-centres') return [];
@@ -49,11 +52,11 @@ export function replicationText(replicas: Replication): string {
 export function describeReplication(found: KeyspaceReplication | undefined): string {
   switch (found?.strategy) {
     case undefined:
-      return 'is not there';
+      return 'does not exist';
     case 'simple':
-      return `has ${found.replicas} replicas in the whole ring`;
+      return `uses SimpleStrategy with ${found.replicas} replicas`;
     case 'other':
-      return `is replicated by ${found.name}`;
+      return `uses ${found.name}`;
     case 'data-centres':
       return `has replicas ${replicationText(found.replicas)}`;
   }

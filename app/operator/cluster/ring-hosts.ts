@@ -1,4 +1,4 @@
-/** The machines of a ring, as operators' commands start and renew them, and ask the nodes on them. */
+/** The interface through which operator commands manage Cassandra instances and run node commands on them. */
 
 import type { NodeAnswer, NodeCommandName, NodeParameters } from '../../cassandra-node/commands/table.ts';
 import type { Admission } from '../../cassandra-node/configuration/admit.ts';
@@ -10,22 +10,22 @@ export class CommandUnknown extends Error {
   override readonly name = 'CommandUnknown';
 }
 
-/** The machine that a node has now. */
+/** A node's current instance. */
 export interface RingMachine {
-  /** For people, for example an EC2 instance's id. */
+  /** For display, for example an EC2 instance ID. */
   readonly id: string;
-  /** Whether it started from what a machine would start from now: settings, size and image. */
+  /** Whether the instance was launched with the current settings, instance type and image. */
   readonly isCurrent: boolean;
 }
 
 export interface RingHosts {
-  /** Starts a node's machine, unless it runs. The node joins the ring some time later. */
+  /** Starts the node's instance if it is not running. Does not wait for the node to join. */
   raise(node: PlannedNode): Promise<void>;
-  /** @throws Error that says why it has none in service. */
+  /** @throws Error explaining why the node has no instance in service. */
   machine(node: PlannedNode): Promise<RingMachine>;
   /**
-   * Ends a node's machine, after Cassandra has written its memory to disk, and has another one take its place: with the newest settings, and with
-   * the same volume and address. The node is back in the ring some time later.
+   * Drains Cassandra and replaces the instance. The new instance has the current settings and the same volume and
+   * address. Does not wait for the node to rejoin.
    */
   renew(node: PlannedNode): Promise<void>;
   /**
@@ -34,23 +34,25 @@ export interface RingHosts {
    */
   prepareVolume?(node: PlannedNode, backup?: string): Promise<void>;
   /**
-   * Gives a node a new volume, in place of the one that it has or lost, and a machine that takes it. The rows of the one before are kept for a
-   * person to delete, where there is room for both.
-   * @param backup the id of the one that it is made of. @default - it is empty
+   * Switches the node to a new volume and replaces its instance. Where space allows, the old data is retained until an
+   * operator deletes it.
+   * @param backup ID of the source backup. @default - an empty volume
    */
   newVolume(node: PlannedNode, backup?: string): Promise<void>;
-  /** Ends the machine of a node that has left, for good. Its rows are kept for a person to delete, and no machine starts on them. */
+  /**
+   * Permanently terminates the instance of a removed node. Its data is retained, unused, until an operator deletes it.
+   */
   retire(node: PlannedNode): Promise<void>;
   /**
-   * Says how a node whose volume is empty or restored joins its ring, and has it start. Any other stays as it is.
-   * @param mode undefined: only to look at its volume.
-   * @returns `unknown` for a node of a release that knows no such thing, and starts on any volume.
-   * @throws Error that says why its machine does not answer, or not yet.
+   * Sets the join mode and starts Cassandra if the volume is empty or restored. Otherwise changes nothing.
+   * @param mode omit it to only read the volume's state.
+   * @returns `unknown` if the node's release predates admission and starts on any volume.
+   * @throws Error explaining why the instance does not respond.
    */
   admit(node: PlannedNode, mode?: JoinMode): Promise<Admission | 'unknown'>;
   /**
-   * Has a node run a command of `cassandra-node`.
-   * @throws CommandUnknown; Error that says why it does not answer, or not yet.
+   * Runs a `cassandra-node` command on the node.
+   * @throws CommandUnknown; Error explaining why the node does not respond.
    */
   ask<Name extends NodeCommandName>(
     node: PlannedNode,
@@ -60,7 +62,7 @@ export interface RingHosts {
   close(): Promise<void>;
 }
 
-/** A command without required parameters needs none. */
+/** Makes the argument optional if the command has no required parameters. */
 type ParametersOf<Name extends NodeCommandName> =
   Record<never, never> extends NodeParameters<Name>
     ? [parameters?: NodeParameters<Name>]

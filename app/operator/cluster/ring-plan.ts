@@ -1,4 +1,4 @@
-/** The ring as an environment's configuration has it: which nodes, where, and how many replicas of what. */
+/** The planned topology of a Cassandra cluster: its nodes, data centers and replication factors. */
 
 export interface PlannedNode {
   /** For example `ring-1`. */
@@ -14,37 +14,37 @@ export interface PlannedNode {
 interface PlannedDataCentre {
   /** The region's name. */
   readonly name: string;
-  /** `claims`: a witness, which breaks ties between the others and has no other rows. */
+  /** `claims` marks a witness, which stores only claims and breaks ties between the other regions. */
   readonly holds: 'everything' | 'claims';
   readonly replicationFactor: number;
 }
 
 export interface RingPlan {
-  /** As operators call it, for example `prod`. */
+  /** The display name, for example `prod`. */
   readonly name: string;
   readonly dataCentres: readonly PlannedDataCentre[];
-  /** In the order of the data centres. */
+  /** Ordered by data center. */
   readonly nodes: readonly PlannedNode[];
 }
 
-/** Replicas of each data centre, by its name. */
+/** Replication factor by data center name. */
 export type Replication = Readonly<Record<string, number>>;
 
 export const KEYSPACES = ['picl', 'picl_claims'] as const;
 type Keyspace = (typeof KEYSPACES)[number];
 
-/** How many replicas of a keyspace each data centre has. The witness has replicas of claims only. */
+/** Returns a keyspace's planned replication. A witness replicates only claims. */
 export function replicationOf(plan: RingPlan, keyspace: Keyspace): Replication {
   const holding = plan.dataCentres.filter(({ holds }) => holds === 'everything' || keyspace === 'picl_claims');
   return replicasIn(holding);
 }
 
-/** Names of the regions that serve: a witness does not. */
+/** Returns the regions that serve clients, which excludes a witness. */
 export function servingRegions({ dataCentres }: RingPlan): readonly string[] {
   return dataCentres.filter(({ holds }) => holds === 'everything').map(({ name }) => name);
 }
 
-/** Logins and Cassandra's own tables are needed wherever a ring node is: a region that is cut off must not depend on another. */
+/** System keyspaces are replicated to every data center, so that a partitioned region can still authenticate. */
 export function systemReplication({ dataCentres }: RingPlan): Replication {
   return replicasIn(dataCentres);
 }
@@ -54,9 +54,10 @@ function replicasIn(dataCentres: readonly PlannedDataCentre[]): Replication {
 }
 
 /**
- * The nodes in the order in which they are raised, region after region: one of each rack first, seeds before others, then the next of each
- * rack. @returns them in groups of at most `atOnce`. The very first node is alone, since the others ask it for the ring; and so is each that is no
- * seed, since it chooses its tokens by those that it sees.
+ * Returns the nodes in start order, in groups of at most `atOnce`: region by region, round-robin across racks, seeds
+ * first.
+ * The first node starts alone, because the others discover the cluster through it. Each non-seed also starts alone,
+ * because it allocates tokens based on those that it sees.
  */
 export function raiseOrder({ dataCentres, nodes }: RingPlan, atOnce: number): readonly (readonly PlannedNode[])[] {
   const ordered = dataCentres.flatMap(({ name }) => byRack(nodes.filter(({ dataCentre }) => dataCentre === name)));
@@ -82,10 +83,7 @@ function byRack(nodes: readonly PlannedNode[]): readonly PlannedNode[] {
   return Array.from({ length: rounds }, (_, round) => racks.flatMap((rack) => rack[round] ?? [])).flat();
 }
 
-/**
- * What is left of a majority of all replicas when a data centre is away.
- * @returns the replicas left, and how many a conditional write needs, which all regions decide.
- */
+/** Returns how many replicas remain without a data center, and how many a SERIAL quorum needs. */
 export function serialMajority(
   replication: Replication,
   away: string,

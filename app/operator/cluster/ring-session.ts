@@ -1,4 +1,7 @@
-/** One connection to the ring for an operator: to one endpoint, a node's own or the balancer's, and never to another ring node. */
+/**
+ * An operator's CQL session. It connects to a single endpoint, a node or the load balancer, and never to discovered
+ * peers.
+ */
 
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
@@ -15,10 +18,10 @@ import { connectFault, LoginRefused } from './connect-fault.ts';
 import { newestOf, type RingLogin } from './logins.ts';
 
 export interface RingContact {
-  /** A ring node's address, the balancer's name, or the near end of a forwarded port. */
+  /** A node's address, the load balancer's DNS name, or the local end of a port forward. */
   readonly host: string;
   readonly port: number;
-  /** The name that the certificate must have; nothing: `host` itself. */
+  /** The name that the server certificate must match. If undefined, `host` is used. */
   readonly certificateName: string | undefined;
   /** Awaited before each connection, for example while a port forward is reopened. */
   readonly beforeConnect?: () => Promise<void>;
@@ -34,7 +37,7 @@ export interface RingSession extends SchemaSession {
     parameters?: readonly unknown[],
     options?: { readonly consistency?: Consistency },
   ): Promise<readonly Row[]>;
-  /** A plain write at LOCAL_QUORUM, sent once. */
+  /** Runs a non-LWT write at LOCAL_QUORUM, without retries. */
   write(cql: string, parameters: readonly unknown[]): Promise<void>;
   close(): Promise<void>;
 }
@@ -45,14 +48,14 @@ const CONNECT_MS_MAX = 5000;
 const READ_MS_MAX = 15_000;
 /** The driver does not wait for schema agreement: callers that need it use `awaitAgreement`, which names the nodes that lag. */
 const AGREEMENT_SECONDS_MAX = 0;
-/** Rows of one answer: more than any table has that operators read whole. */
+/** Page size. Larger than any table that operator commands read in full. */
 const ROWS_MAX = 5000;
 /** The newest protocol that Cassandra 5 and the driver have in common. */
 const PROTOCOL_VERSION = 4;
 
 /**
- * Logs in with the newest password, or with the one before, of which it tells on standard error.
- * @throws LoginRefused; StoreUnavailable that says why nobody answers there as the ring should.
+ * Logs in with the current password. Falls back to the previous one, with a warning on standard error.
+ * @throws LoginRefused; StoreUnavailable explaining why the connection failed.
  */
 export const openRingSession: OpenRingSession = async (contact, login) => {
   const { default: driver } = await import('cassandra-driver');
@@ -65,11 +68,11 @@ export const openRingSession: OpenRingSession = async (contact, login) => {
   ): Promise<readonly Row[]> => {
     const { isConditional = false, ...own } = options;
     const result = await client.execute(cql, [...parameters], own).catch((error: unknown) => {
-      // A parameter that does not fit its statement: our mistake, and nothing was sent.
+      // A parameter type mismatch is a programming error, and nothing was sent.
       if (error instanceof TypeError) throw error;
       // The error is not passed on as cause: it quotes the statement, which may contain a role's password.
       const said = error instanceof Error ? error.message : String(error);
-      throw new StoreUnavailable(`the ring did not do what was asked: ${said}`, {
+      throw new StoreUnavailable(`the CQL statement failed: ${said}`, {
         outcomeUnknown: mayHaveHappened(error, { isConditional }),
       });
     });
@@ -106,7 +109,7 @@ function consistencies({ types: { consistencies: allowed } }: typeof cassandra) 
   return { allowed, levels };
 }
 
-/** The driver's own client, for statements of any kind. @throws as `openRingSession` */
+/** Returns the raw driver client, for arbitrary statements. Throws like `openRingSession`. */
 export async function connectAsOperator(
   contact: RingContact,
   login: RingLogin,
@@ -128,13 +131,13 @@ async function connectWithEither(
       throw error;
     });
     console.error(
-      `the ring does not know the newest password of role ${login.username} yet, and took the one before: picl-idp cluster init gives it the newest`,
+      `Cassandra does not have the new password of role ${login.username} yet, so the previous one was used: run picl-idp cluster init to update it`,
     );
     return connected;
   }
 }
 
-/** Tries each address of the contact's name in turn: one of a balancer's zones may be down. */
+/** Tries each resolved address, because one of the load balancer's zones may be down. */
 async function connect(driver: typeof cassandra, contact: RingContact, login: RingLogin): Promise<ClosableClient> {
   await contact.beforeConnect?.();
   const addresses = await addressesOf(contact);
@@ -181,7 +184,7 @@ function clientOptions(
       maxSchemaAgreementWaitSeconds: AGREEMENT_SECONDS_MAX,
     },
     policies: {
-      // The driver learns of all ring nodes, and must connect to this endpoint alone: the others cannot be reached from everywhere.
+      // The driver discovers all nodes, but the operator may be able to reach only this endpoint.
       loadBalancing: new policies.loadBalancing.AllowListPolicy(new policies.loadBalancing.RoundRobinPolicy(), [
         `${address}:${contact.port}`,
       ]),
@@ -195,7 +198,10 @@ function clientOptions(
   };
 }
 
-/** Longs as numbers; addresses, uuids and other objects of the driver as text; maps and lists as they are. */
+/**
+ * Converts Longs to numbers, and other driver objects such as addresses and UUIDs to strings. Maps and lists are
+ * unchanged.
+ */
 function plainRow({ types }: typeof cassandra, row: cassandra.types.Row): Row {
   const plain = (value: unknown): unknown => {
     if (value instanceof types.Long) return value.toNumber();

@@ -1,19 +1,24 @@
-/** Sessions with the ring: as the operator, and before that role exists as the superuser that Cassandra makes. */
+/**
+ * Caches the CQL sessions of `cluster init`, which uses Cassandra's default superuser until the operator role exists.
+ */
 
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { LoginRefused } from './connect-fault.ts';
 import { newestOf, type RingLogin, type RingLogins } from './logins.ts';
 import type { OpenRingSession, RingContact, RingSession } from './ring-session.ts';
 
-/** Cassandra makes it in an empty ring, with its name as its password. */
+/** Cassandra creates this role in a new cluster. Its password equals its name. */
 export const DEFAULT_SUPERUSER = 'cassandra';
 
 export interface Sessions {
-  /** As the operator. @throws LoginRefused, StoreUnavailable */
+  /** @throws LoginRefused, StoreUnavailable */
   asOperator(): Promise<RingSession>;
-  /** As the operator, else as the default superuser. @throws LoginRefused when the ring lets in neither; StoreUnavailable */
+  /**
+   * Logs in as the operator, or else as the default superuser. @throws LoginRefused if both are rejected;
+   * StoreUnavailable
+   */
   asSuperuser(): Promise<RingSession>;
-  /** Whether the ring accepts the newest password of a login. @throws StoreUnavailable */
+  /** Whether Cassandra accepts the login's current password. @throws StoreUnavailable */
   takes(login: RingLogin): Promise<boolean>;
   close(): Promise<void>;
 }
@@ -24,7 +29,7 @@ interface SessionParts {
   readonly open: OpenRingSession;
 }
 
-/** Keeps one session of each login open until it is closed. */
+/** Keeps one session per role open until `close` is called. */
 export function createSessions({ contact, logins: { operator }, open }: SessionParts): Sessions {
   const opened = new Map<string, RingSession>();
   const initial = { ...newestOf(operator), username: DEFAULT_SUPERUSER, password: DEFAULT_SUPERUSER };
@@ -41,14 +46,14 @@ export function createSessions({ contact, logins: { operator }, open }: SessionP
     asSuperuser: async () => {
       const session = await asOperator().catch(whenNotLetIn);
       if (!(session instanceof Error)) return session;
-      // Tried also when the ring cannot check the operator's login: while logins are replicated around the ring, a quorum of this data
-      // centre does not exist, and Cassandra looks this one up in the whole ring.
+      // Also try this if the operator login could not be checked. While system_auth uses SimpleStrategy, LOCAL_QUORUM
+      // may be unavailable, but Cassandra looks up the default superuser across the cluster.
       const initialSession = await sessionOf(initial).catch(whenNotLetIn);
       if (!(initialSession instanceof Error)) return initialSession;
       if (!(session instanceof LoginRefused)) throw session;
       if (!(initialSession instanceof LoginRefused)) throw initialSession;
       throw new LoginRefused(
-        `${session.message}, and has no role ${DEFAULT_SUPERUSER} as a new ring has: give the role the password of the secret, or the secret that of the role`,
+        `${session.message}, and the default role ${DEFAULT_SUPERUSER} cannot log in either: change the role's password or the secret so that they match`,
       );
     },
     takes: async (login) => {

@@ -1,4 +1,4 @@
-/** Brings planned nodes into a ring that has accounts: each has its rows before it answers for them. */
+/** Adds planned nodes to a Cassandra cluster that has data. Each node receives its data before it serves reads. */
 
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import { type PlannedNode, raiseOrder } from '../../../app/operator/cluster/ring-plan.ts';
@@ -11,7 +11,7 @@ import { rewriteFiles } from '../rewrite-files.ts';
 import { STEPS } from '../step-names.ts';
 import { addReplicas, hasReplicas } from './replicas.ts';
 
-/** The planned nodes that are no members yet, in the order in which they join. @throws ClusterRefused when no node answers */
+/** Returns the planned nodes that have not joined, in join order. @throws ClusterRefused if no node responds. */
 export async function newcomersOf({
   plan,
   hosts,
@@ -21,7 +21,7 @@ export async function newcomersOf({
     (status) => status?.operationMode === 'NORMAL' && status.keyspaces.includes('picl_claims'),
   );
   if (view === undefined) {
-    throw new ClusterRefused('no node with accounts answers: a new ring is made by picl-idp cluster init');
+    throw new ClusterRefused('no initialized node responds: to create a cluster, run picl-idp cluster init');
   }
   return raiseOrder(plan, 1)
     .flat()
@@ -29,9 +29,9 @@ export async function newcomersOf({
 }
 
 /**
- * Goes on after a stop: the ring says who is a member, and which replicas it has.
- * @returns names of the nodes that joined in this run.
- * @throws ClusterRefused while another node is not well; GateClosed after a timeout.
+ * Resumable: progress is derived from the cluster's membership and replication settings.
+ * @returns the names of the nodes that joined in this run.
+ * @throws ClusterRefused if another node is unhealthy; GateClosed on a timeout.
  */
 export async function addNodes(context: OperationContext): Promise<readonly string[]> {
   const { plan, session, lock } = context;
@@ -42,7 +42,7 @@ export async function addNodes(context: OperationContext): Promise<readonly stri
     const mode = (await hasReplicas(session, node.dataCentre)) ? 'bootstrap' : 'rebuild';
     await lock?.record(`add:joining:${node.name}`);
     members.push(node);
-    // It may have joined in a run before, which its others had not heard of yet.
+    // The node may have joined during an interrupted run without its peers having noticed yet.
     await joinNode(node, context, {
       mode,
       together: members,
@@ -52,11 +52,11 @@ export async function addNodes(context: OperationContext): Promise<readonly stri
   await lock?.record('add:replicating');
   if (newcomers.length === 0) {
     await requireOthers(members, { ...context, name: 'newcomers' });
-    // Nothing says whether the last replica that a run before has added was filled.
+    // An interrupted run may have added a replica without repairing it, and nothing records that.
     for (const { name } of plan.dataCentres) await fillRegion(name, context);
   }
   for (const { name } of plan.dataCentres) await addReplicas(context, name, () => fillRegion(name, context));
-  // What a node no longer answers for would come back, should it have these rows again. The last one gave nothing away.
+  // Stale data would reappear if a node later regained its old ranges. The last node to join gave up no ranges.
   for (const node of plan.nodes) if (node !== newcomers.at(-1)) await rewriteFiles(node, 'cleanup', context);
   await lock?.record('');
   return newcomers.map(({ name }) => name);

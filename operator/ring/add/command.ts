@@ -1,9 +1,9 @@
-/** `picl-idp ring add`: says which planned nodes the ring lacks, asks, and brings them in. */
+/** `picl-idp ring add`: lists the planned nodes that have not joined, and adds them after confirmation. */
 
 import { type OperationOptions, runOperation, type Terminal } from '../operation.ts';
 import { addNodes, newcomersOf } from './add.ts';
 
-/** @throws ClusterRefused when nothing was done; what `addNodes` throws. */
+/** @throws the errors of `runOperation` and `addNodes`. */
 export function addAndPrint(
   environment: string | undefined,
   options: OperationOptions,
@@ -18,16 +18,16 @@ export function addAndPrint(
         names.length === 0
           ? [
               `${name}: every planned node is a member`,
-              'Should a run before have been stopped, the ring is repaired and cleaned up.',
+              'The cluster will be repaired and cleaned up, in case an earlier run was interrupted.',
             ]
           : [
-              `${name} gets ${names.join(', ')}: each joins in five minutes on AWS, and one more for each GiB`,
-              'One after the other: each has its rows before it answers. Clients go on.',
+              `${name}: adding ${names.join(', ')}. Expect five minutes per node on AWS, plus one per GiB.`,
+              'Nodes join one at a time, and receive their data before they serve reads. The service stays available.',
             ],
       summary: () => ({ dryRun: options.dryRun, nodes: names }),
       downNodes: newcomers,
       run: addNodes,
-      outcome: () => `${nodes.length} nodes have their rows`,
+      outcome: () => `all ${nodes.length} nodes have their data`,
     };
   });
 }

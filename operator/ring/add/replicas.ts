@@ -1,4 +1,4 @@
-/** Gives a data centre that is new in a ring its replicas: one of each row at a time, so that every majority knows what was decided before. */
+/** Raises a new data center's replication factor one replica at a time, so that every quorum sees earlier LWTs. */
 
 import { dataCentresClause, readReplication } from '../../../app/operator/cluster/replication.ts';
 import {
@@ -12,7 +12,7 @@ import { SYSTEM_KEYSPACES } from '../../../app/operator/cluster/steps/system-key
 import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import type { OperationContext } from '../operation.ts';
 
-/** The keyspaces in which a data centre has fewer replicas than planned, and how each is replicated. */
+/** Returns the keyspaces that have fewer replicas in the data center than planned, with their current replication. */
 async function lacking({ plan, session }: OperationContext, dataCentre: string) {
   const wanted = new Map<string, Replication>([
     ...SYSTEM_KEYSPACES.map((name) => [name, systemReplication(plan)] as const),
@@ -28,16 +28,16 @@ async function lacking({ plan, session }: OperationContext, dataCentre: string) 
   return found.flatMap(({ has, ...one }) => (has !== undefined && one.count < one.planned ? [{ ...one, has }] : []));
 }
 
-/** Whether a data centre has replicas of anything yet. */
+/** Whether the data center has any replicas yet. */
 export async function hasReplicas(session: Pick<RingSession, 'read'>, dataCentre: string): Promise<boolean> {
   const found = await readReplication(session, 'picl_claims');
   return found?.strategy === 'data-centres' && (found.replicas[dataCentre] ?? 0) > 0;
 }
 
 /**
- * With one replica more, a majority of all still has one in common with any majority of before, so an empty replica hides nothing. With two more
- * it may not. So each is filled before the next one comes.
- * @param fill gives the data centre the rows that it lacks.
+ * After one replica is added, every new quorum still overlaps every old one, so the empty replica hides no data. That
+ * may not hold for two, so each replica is repaired before the next is added.
+ * @param fill repairs the data center.
  */
 export async function addReplicas(
   context: OperationContext,

@@ -1,4 +1,4 @@
-/** `picl-idp ring cql`: statements from a terminal, a pipe or an option. */
+/** `picl-idp ring cql`: a CQL shell that reads statements from a terminal, a pipe or `--execute`. */
 
 import { createInterface, type Interface } from 'node:readline';
 import { connectAsOperator } from '../../../app/operator/cluster/ring-session.ts';
@@ -19,10 +19,14 @@ interface CqlParts {
   readonly output: Output;
 }
 
-/** Far more than a statement has that somebody wrote: text without a semicolon must not fill the memory. */
+/** Bounds the memory used by input that has no semicolon. Far longer than any handwritten statement. */
 const OPEN_CHARACTERS_MAX = 1_000_000;
 
-/** @returns the exit code: a fault ends what comes by a pipe or an option, and is only told at a terminal. @throws the errors of connecting */
+/**
+ * A failed statement aborts piped or `--execute` input. The interactive shell prints the error and continues.
+ * @returns the exit code.
+ * @throws connection errors.
+ */
 export async function runCql(
   environment: string | undefined,
   { json, ring, contact, execute }: CqlOptions,
@@ -32,7 +36,7 @@ export async function runCql(
   const { driver, client, close } = await connectAsOperator(target.contact, await target.login('operator'));
   const runner = createRunner({ driver, client, json, output });
   try {
-    // One statement needs no semicolon.
+    // The final semicolon is optional with `--execute`.
     if (execute !== undefined) return await runAll(cutStatements(`${execute}\n;`).statements, { runner, output });
     if (input.isTTY === true) return await talk({ runner, output, input, prompt: `operator@${target.plan.name}> ` });
     return await runPiped({ runner, output, input });
@@ -46,7 +50,7 @@ interface RunParts {
   readonly output: Output;
 }
 
-/** Up to the first that fails. */
+/** Stops at the first statement that fails. */
 async function runAll(statements: readonly string[], { runner, output }: RunParts): Promise<number> {
   for (const statement of statements) {
     try {
@@ -73,7 +77,7 @@ async function runPiped({ input, ...deps }: RunParts & Pick<CqlParts, 'input'>):
   return EXIT_FAULT;
 }
 
-/** Until the end of the input, by Ctrl-D. Ctrl-C forgets what was typed of a statement. What was typed before is kept in memory alone. */
+/** Reads until Ctrl-D. Ctrl-C discards the current statement. History is kept in memory only. */
 async function talk({ runner, output, input, prompt }: RunParts & { input: NodeJS.ReadStream; prompt: string }) {
   const terminal: Interface = createInterface({ input, output: process.stdout, prompt });
   let open = '';
@@ -96,7 +100,7 @@ async function talk({ runner, output, input, prompt }: RunParts & { input: NodeJ
   return EXIT_OK;
 }
 
-/** Without the statement, which may hold a password, as far as the driver adds it. */
+/** Returns only the message, because the driver's error object includes the statement, which may contain a password. */
 function faultText(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

@@ -1,4 +1,4 @@
-/** Runs statements, and prints their rows page by page. */
+/** Runs CQL statements and prints their results one page at a time. */
 
 import type cassandra from 'cassandra-driver';
 import { withoutControls } from '../../../app/log-search/line.ts';
@@ -7,7 +7,7 @@ import { STATEMENT_MS_MAX } from '../../../app/storage/cassandra/migrate.ts';
 import { tableLines } from '../table-lines.ts';
 
 export interface CqlRunner {
-  /** @throws Error of the ring or the driver. */
+  /** @throws Cassandra and driver errors. */
   run(statement: string): Promise<void>;
 }
 
@@ -18,13 +18,13 @@ interface RunnerParts {
   readonly output: Output;
 }
 
-/** Rows that are fetched, and shown as a table, at once. */
+/** Each page is printed as one table. */
 const PAGE_ROWS = 500;
 const CREATE_STATEMENT = 'create_statement';
-/** Commands that shells for CQL have beside it: how many replicas answer, and who decides conditional writes. */
+/** The cqlsh commands CONSISTENCY and SERIAL CONSISTENCY, which are not part of CQL. */
 const CONSISTENCY = /^(SERIAL\s+)?CONSISTENCY(?:\s+(\w+))?$/i;
 
-/** As the driver calls them. */
+/** Consistency levels, by their names in the driver. */
 interface Levels {
   consistency: keyof Allowed;
   serialConsistency: keyof Allowed;
@@ -65,7 +65,7 @@ async function runStatement(statement: string, levels: Levels, deps: RunnerParts
       readTimeout: STATEMENT_MS_MAX,
       ...(pageState === undefined ? {} : { pageState }),
     });
-    // A statement that changes something answers without columns.
+    // Writes and schema changes return no columns.
     if (!Array.isArray(result.columns)) return;
     printRows(
       result.columns.map(({ name }) => name),
@@ -89,7 +89,7 @@ function printRows(
     }
     return;
   }
-  // Of DESCRIBE: whole statements, of several lines each.
+  // DESCRIBE returns multi-line statements, which do not fit in a table.
   if (columns.includes(CREATE_STATEMENT)) {
     for (const row of rows) output.log(`${row[CREATE_STATEMENT]}\n`);
     return;
@@ -98,12 +98,12 @@ function printRows(
   for (const line of tableLines(columns, cells)) output.log(line);
 }
 
-/** For example `localQuorum` as LOCAL_QUORUM. */
+/** Converts `localQuorum` to `LOCAL_QUORUM`. */
 function inCql(level: string): string {
   return level.replace(/[A-Z]/g, '_$&').toUpperCase();
 }
 
-/** As JSON takes it. Whole numbers beyond 2^53 are text, and so is all that JSON has no form for. */
+/** Converts a value for JSON. Integers above 2^53 and types that JSON lacks become strings. */
 function plainValue(value: unknown): unknown {
   if (value === null || value === undefined) return null;
   if (Buffer.isBuffer(value)) return `0x${value.toString('hex')}`;
@@ -117,13 +117,13 @@ function plainValue(value: unknown): unknown {
   return 'toNumber' in value && Number.isSafeInteger(number) ? number : String(value);
 }
 
-/** What people have typed may hold sequences that a terminal obeys: they are left out. */
+/** Strips control characters, because user data could contain terminal escape sequences. */
 function cellText(value: unknown): string {
   const plain = plainValue(value);
   return withoutControls(typeof plain === 'string' ? plain : JSON.stringify(plain));
 }
 
-/** A row's values in the order of its columns. */
+/** Returns a row's values in column order. */
 function valuesOf(row: cassandra.types.Row, columns: readonly string[]): readonly unknown[] {
   return columns.map((name) => row[name] as unknown);
 }

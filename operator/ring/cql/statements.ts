@@ -1,17 +1,20 @@
-/** Cuts text into CQL statements, each of which ends with a semicolon. */
+/** Splits text into CQL statements at semicolons. */
 
 interface Cut {
-  /** Without their semicolons and the comments before them. */
+  /** Complete statements, without semicolons or comments. */
   readonly statements: readonly string[];
-  /** What follows the last semicolon, and may go on. */
+  /** The incomplete text after the last semicolon. */
   readonly rest: string;
 }
 
-/** A quoted text, a comment, a semicolon, or anything else: a semicolon within the first two ends nothing. One that is open goes to the end. */
+/**
+ * Matches a quoted string, a comment, a semicolon or other text. An unterminated string or comment extends to the end
+ * of the input.
+ */
 const PARTS =
   /'(?:[^']|'')*(?:'|$)|"(?:[^"]|"")*(?:"|$)|\$\$[\s\S]*?(?:\$\$|$)|(?:--|\/\/).*(?:\n|$)|\/\*[\s\S]*?(?:\*\/|$)|;|[^'"$;/-]+|[$/-]/g;
 const COMMENT = /^(?:--|\/\/|\/\*)/;
-/** Statements within a batch have semicolons of their own. */
+/** Semicolons inside a batch do not terminate it. */
 const OPEN_BATCH = /^BEGIN\b(?![\s\S]*\bAPPLY\s+BATCH$)/i;
 
 export function cutStatements(text: string): Cut {
@@ -28,7 +31,7 @@ export function cutStatements(text: string): Cut {
   return { statements, rest: open.trim() === '' && !isOpenComment(text) ? '' : text.slice(openFrom) };
 }
 
-/** Whether a text ends within a comment of several lines. */
+/** Whether the text ends inside a block comment. */
 function isOpenComment(text: string): boolean {
   const last = [...text.matchAll(PARTS)].at(-1)?.[0] ?? '';
   return last.startsWith('/*') && !last.endsWith('*/');

@@ -1,4 +1,4 @@
-/** `picl-idp ring remove`: says what it will do, asks, and has a node or a lost region leave for good. */
+/** `picl-idp ring remove`: permanently removes a node or a lost region, after confirmation. */
 
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import { servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
@@ -17,7 +17,7 @@ export interface RemoveOptions extends OperationOptions {
   readonly region?: string;
 }
 
-/** @throws ClusterRefused when nothing was done; what `removeNode` and `removeRegion` throw. */
+/** @throws the errors of `runOperation`, `removeNode` and `removeRegion`. */
 export function removeAndPrint(
   environment: string | undefined,
   options: RemoveOptions,
@@ -28,20 +28,20 @@ export function removeAndPrint(
   if (node !== undefined) return runOperation(environment, common, (context) => ofNode(node, options, context));
   if (region !== undefined)
     return runOperation(environment, { ...common, awayFrom: region }, (context) => ofRegion(region, options, context));
-  throw new ClusterRefused('who leaves: name a node by --node, or a lost region by --region');
+  throw new ClusterRefused('specify a node with --node, or a lost region with --region');
 }
 
 function ofNode(name: string, options: OperationOptions, context: ClusterContext): Operation {
   const node = nodeNamed(context.plan, name);
   return {
     announcement: [
-      `${name} at ${node.address} leaves the ring for good, and the others take its rows: two minutes, and one more for each GiB`,
-      'Clients go on. Then its machine ends, its group may be deleted, and its volume is no longer backed up.',
+      `${name} at ${node.address} will be removed permanently, and its data moves to other nodes. Expect two minutes, plus one per GiB.`,
+      'The service stays available. Afterwards the instance is terminated, its Auto Scaling group can be deleted, and its volume is no longer backed up.',
     ],
     summary: () => ({ dryRun: options.dryRun, node: name }),
     downNodes: [node],
     run: (context) => removeNode(node, context),
-    outcome: () => `${name} has left: take it out of regions/, and deploy`,
+    outcome: () => `removed ${name}: delete it from regions/, and deploy`,
   };
 }
 
@@ -51,15 +51,15 @@ function ofRegion(region: string, options: OperationOptions, context: ClusterCon
   const lost = context.plan.nodes.filter(({ dataCentre }) => dataCentre === region);
   return {
     announcement: [
-      `${region} is given up, with ${lost.map(({ name }) => name).join(', ')}: five minutes, and one more for each GiB`,
-      'WHAT ONLY THEY HAVE IS LOST. Clients of other regions go on.',
-      'They must never start on their volumes again: delete the peering of that region from the side that is left, before AWS brings it back.',
+      `${region} will be removed, with ${lost.map(({ name }) => name).join(', ')}. Expect five minutes, plus one per GiB.`,
+      'DATA THAT ONLY THESE NODES HAVE WILL BE LOST. Other regions keep serving.',
+      "These nodes must never start on their old volumes. Delete the region's VPC peering from the surviving side before AWS restores the region.",
     ],
     summary: () => ({ dryRun: options.dryRun, region }),
-    // No lock: the ring may have no majority that could record one, and all other commands refuse while these nodes are away.
+    // The cluster may have no global quorum, and all other commands refuse to run while these nodes are down.
     skipLock: true,
     downNodes: lost,
     run: (context) => removeRegion(region, context),
-    outcome: () => `${region} has left: picl-idp ring add brings it in anew, or another region`,
+    outcome: () => `removed ${region}: use picl-idp ring add to rebuild it or to add another region`,
   };
 }

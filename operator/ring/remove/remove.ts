@@ -1,4 +1,4 @@
-/** Has nodes leave a ring for good, with their rows left with others: one of several in its rack, a witness, or a lost region. */
+/** Permanently removes a node, a witness or a lost region from the Cassandra cluster. */
 
 import { ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
 import { dataCentresClause, readReplication } from '../../../app/operator/cluster/replication.ts';
@@ -20,7 +20,7 @@ import { takeStep } from '../steps.ts';
 
 const LEAVE_MS_MAX = 12 * 3_600_000;
 
-/** @throws ClusterRefused when its rows have no other place, or another node is not well; GateClosed after a timeout. */
+/** @throws ClusterRefused if the node is the last in its rack or another node is unhealthy; GateClosed on a timeout. */
 export async function removeNode(node: PlannedNode, context: OperationContext): Promise<void> {
   const { plan, hosts, lock } = context;
   const others = plan.nodes.filter(({ name }) => name !== node.name);
@@ -28,33 +28,34 @@ export async function removeNode(node: PlannedNode, context: OperationContext): 
   refuseNeeded(node, context, { others, isLastOfRegion });
   await requireOthers(others, { ...context, name: node.name });
   await lock?.record(`remove:leaving:${node.name}`);
-  // Of seven replicas four decided, the witness perhaps among them. Of the six that are left any four have one of the others.
+  // Dropping the witness is safe: an old quorum (4 of 7) overlaps every new quorum (4 of 6) on another replica.
   if (isLastOfRegion) await dropReplicas(node.dataCentre, KEYSPACES, context);
   const isAlive = (await hosts.ask(firstOf(others), 'status')).live.includes(node.address);
   if (!isAlive && !isLastOfRegion) await repairAll(context, [node]);
   await leave(node, { ...context, others, isAlive });
-  // Cassandra has logins wherever there is a node, so that these go last.
+  // Cassandra requires system_auth replicas in every data center that has a node, so drop these last.
   if (isLastOfRegion) await dropReplicas(node.dataCentre, SYSTEM_KEYSPACES, context);
   await takeStep(STEPS.terminate(node.name), context, () => hosts.retire(node));
   await lock?.record('');
 }
 
-/** @throws ClusterRefused unless the region is fenced, none of its nodes is seen, and all others are well. */
+/** @throws ClusterRefused unless the region is fenced, all its nodes are down, and all other nodes are healthy. */
 export async function removeRegion(region: string, context: OperationContext): Promise<void> {
   const { plan, hosts, session } = context;
   const lost = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
   const others = plan.nodes.filter((node) => !lost.includes(node));
-  // The fence holds again as soon as the region has a replica anew, and keeps its services from rows that are not all there.
+  // If the region is added again, the fence keeps its services from serving incomplete data.
   if (activeFence(await session.read(FENCES), servingRegions(plan))?.region !== region)
-    throw new ClusterRefused(`${region} is not fenced: picl-idp region fence ${region} declares it lost`);
+    throw new ClusterRefused(`${region} is not fenced: run picl-idp region fence ${region} first`);
   await requireOthers(others, { ...context, name: region });
   const { live } = await hosts.ask(firstOf(others), 'status');
   const alive = lost.filter(({ address }) => live.includes(address)).map(({ name }) => name);
   if (alive.length > 0)
     throw new ClusterRefused(
-      `${region} is not lost, the others see ${alive.join(', ')}: picl-idp ring replace fills single nodes`,
+      `${region} is not lost, because peers see ${alive.join(', ')} up: use picl-idp ring replace for single nodes`,
     );
-  // Of four that decided, three may be lost. The fourth tells the others before a majority can do without it, or at least at once after.
+  // Three of the four replicas that accepted an LWT may be lost. Repair before the quorum shrinks, so that the fourth
+  // spreads the write. Without a global quorum, repair immediately afterwards instead.
   const { left, needed } = serialMajority(replicationOf(plan, 'picl_claims'), region);
   if (left >= needed) await repairAll(context, lost);
   await dropReplicas(region, KEYSPACES, context);
@@ -64,7 +65,7 @@ export async function removeRegion(region: string, context: OperationContext): P
 }
 
 function firstOf([other]: readonly PlannedNode[]): PlannedNode {
-  if (other === undefined) throw new ClusterRefused('nothing would be left of the ring');
+  if (other === undefined) throw new ClusterRefused('cannot remove every node of the cluster');
   return other;
 }
 
@@ -79,18 +80,18 @@ function leave(
   const { hosts, clock } = context;
   const other = firstOf(others);
   return takeStep(STEPS.remove(node.name), context, (onWaiting) =>
-    gate({ what: `${node.name} out of the ring`, msMax: LEAVE_MS_MAX, clock, onWaiting }, async () => {
+    gate({ what: `remove ${node.name}`, msMax: LEAVE_MS_MAX, clock, onWaiting }, async () => {
       const views = await Promise.all(others.map((one) => hosts.ask(one, 'status')));
       if (!views.some(({ members }) => members.includes(node.address))) return undefined;
       const { state } = isAlive
         ? await hosts.ask(node, 'leave')
         : await hosts.ask(other, 'forget', { address: node.address });
-      return state === 'running' ? 'others take its rows' : 'the others do not know it yet';
+      return state === 'running' ? 'streaming its data to other nodes' : 'some peers still list the node';
     }),
   );
 }
 
-/** A region has as many racks as replicas, and each rack has every row once. */
+/** Each rack holds exactly one replica of every row, so its last node cannot be removed. */
 function refuseNeeded(
   node: PlannedNode,
   { plan }: OperationContext,
@@ -100,7 +101,7 @@ function refuseNeeded(
   if (isLastOfRegion && region?.holds === 'claims') return;
   if (others.some(({ dataCentre, rack }) => dataCentre === node.dataCentre && rack === node.rack)) return;
   throw new ClusterRefused(
-    `${node.name} is the only node of ${node.rack}, where each row of ${node.dataCentre} has a replica: add another one there before`,
+    `${node.name} is the only node in rack ${node.rack}, which holds one replica of ${node.dataCentre}: add another node to that rack first`,
   );
 }
 

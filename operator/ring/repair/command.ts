@@ -1,4 +1,4 @@
-/** `picl-idp ring repair`: says what it will do, and repairs the ring while clients go on. */
+/** `picl-idp ring repair`: runs a full repair and prints its progress. */
 
 import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
 import type { Endpoint, Output } from '../../../app/operator/options.ts';
@@ -12,11 +12,11 @@ export interface RepairOptions {
   readonly ring?: string;
   readonly contact?: Endpoint;
   readonly node?: string;
-  /** In ms: what was repaired by hand since is left out. */
+  /** Skips what was repaired manually since this time, in ms. */
   readonly begun?: number;
 }
 
-/** @throws what `repairRing` throws; the message says how to go on. */
+/** @throws the errors of `runOperation` and `repairRing`. */
 export async function repairAndPrint(
   environment: string | undefined,
   options: RepairOptions,
@@ -59,13 +59,13 @@ function progressText({ node, keyspace, state, detail }: RepairProgress): string
   const what = keyspace === undefined ? node : `${node}: ${keyspace}`;
   switch (state) {
     case 'waiting':
-      return `${what}: waits: ${detail}`;
+      return `${what}: waiting: ${detail}`;
     case 'warning':
       return `${what}: WARNING: ${detail}`;
     case 'begun':
-      return `${what}: is repaired`;
+      return `${what}: repairing`;
     case 'already':
-      return `${what}: was repaired already`;
+      return `${what}: already repaired`;
     case 'done':
       return `${what}: done`;
   }

@@ -1,9 +1,12 @@
-/** Writes that were not kept for a node. Others count them until they restart, so a repair notes how many of them it has made up for. */
+/**
+ * Counts the writes that a node missed because of dropped hints. Peers' counters reset only on restart, so each repair
+ * records the counts that it covered.
+ */
 
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import type { NodeReport } from '../survey.ts';
 
-/** By who counted them since when, for example `ring-2/1798252338060`. */
+/** Returns the hints dropped for a node, keyed by peer name and start time, for example `ring-2/1798252338060`. */
 export function countedFor({ address }: PlannedNode, reports: readonly NodeReport[]): Readonly<Record<string, number>> {
   return Object.fromEntries(
     reports.flatMap(({ node, overview }) => {
@@ -13,7 +16,7 @@ export function countedFor({ address }: PlannedNode, reports: readonly NodeRepor
   );
 }
 
-/** The most that one other node has counted since the node's last repair by hand began. */
+/** Returns the highest count on any one peer since the node's last manual repair started. */
 export function missedWritesOf({ node, overview }: NodeReport, reports: readonly NodeReport[]): number {
   const counted = Object.entries(countedFor(node, reports));
   return Math.max(0, ...counted.map(([counter, count]) => count - (overview?.hintsMadeUp?.[counter] ?? 0)));

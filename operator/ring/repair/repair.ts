@@ -1,4 +1,4 @@
-/** Repairs a ring by hand: node after node, keyspace after keyspace, while clients go on. */
+/** Runs a manual full repair, one node and one keyspace at a time. */
 
 import type { NodeParameters } from '../../../app/cassandra-node/commands/table.ts';
 import { type Clock, ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
@@ -9,27 +9,29 @@ import { surveyRing } from '../survey.ts';
 import { countedFor } from './missed-writes.ts';
 import { type RepairAsked, repairedSince } from './repaired-since.ts';
 
-/** Claims first: they say who may sign in. */
+/** Claims come first, because they determine who can sign in. */
 const REPAIRED_KEYSPACES = ['picl_claims', 'picl', 'system_auth', 'system_distributed'];
-/** A region that was away for days has much to receive. */
+/** A region that was down for days has a lot of data to receive. */
 const KEYSPACE_MS_MAX = 12 * 3_600_000;
-/** Another node may just be restarting. */
+/** Allows for a peer that is restarting. */
 const TOGETHER_MS_MAX = 900_000;
-/** A repair of a small ring ends in seconds, and one of a large ring is not to be asked for each second. */
+/** Polling backs off, because a small cluster finishes in seconds and a large one takes much longer. */
 const FIRST_LOOK_MS = 250;
 const LOOK_MS_MAX = 15_000;
-/** The end of a repair is seen late by a fifth of its time at most. */
+/** The polling delay adds at most 20% to a repair's duration. */
 const LOOK_GROWTH = 1.2;
-/** One message that is dropped fails a whole repair, and Cassandra drops some of its own when gossip changes while it writes them. */
+/**
+ * One dropped message fails the entire repair, and Cassandra drops messages if gossip changes while it serializes them.
+ */
 const ATTEMPTS_MAX = 3;
-/** Was told when it began. */
-const RUNS = 'it runs';
+/** This wait reason is not printed, because the start of the repair was already reported. */
+const RUNS = 'the repair is running';
 
 export interface RepairProgress {
   readonly node: string;
-  /** Undefined for the node as a whole. */
+  /** Undefined for events about the entire node. */
   readonly keyspace: string | undefined;
-  /** `already`: since the moment that was given. */
+  /** `already`: repaired since the `--begun` time. */
   readonly state: 'waiting' | 'warning' | 'begun' | 'already' | 'done';
   readonly detail?: string;
 }
@@ -38,21 +40,24 @@ interface RepairContext {
   readonly plan: RingPlan;
   readonly hosts: RingHosts;
   readonly session: Pick<RingSession, 'read'>;
-  /** The one whose rows are all repaired. @default - all nodes, each its share */
+  /** Repairs all ranges of this node. @default - the primary ranges of every node */
   readonly only: PlannedNode | undefined;
-  /** In ms: what was repaired by hand since is not repaired again. @default - everything is */
+  /** Skips what was repaired manually since this time, in ms. @default - skips nothing */
   readonly since: number | undefined;
-  /** Whether replicas that are away are left out. @default false: a repair fails without them */
+  /** Skips replicas that are down. @default false, so the repair fails if one is down */
   readonly withoutAway?: boolean;
   readonly clock: Clock;
   readonly onProgress: (progress: RepairProgress) => void;
 }
 
-/** @throws ClusterRefused when a repair fails three times, or its node restarts; GateClosed when a node is not well for a quarter of an hour. */
+/**
+ * @throws ClusterRefused if a repair fails three times or its node restarts; GateClosed if a node stays down for 15
+ * minutes.
+ */
 export async function repairRing(context: RepairContext): Promise<void> {
   const { plan, hosts, only, onProgress } = context;
   const nodes = only === undefined ? plan.nodes : [only];
-  // One that goes on after a stop has compared some rows long ago, and one without all replicas has not compared all.
+  // Only an uninterrupted repair with all replicas is certain to cover the hints dropped so far.
   const isWhole = context.since === undefined && context.withoutAway !== true;
   const before = isWhole ? await surveyRing(hosts, plan.nodes) : [];
   for (const node of nodes) {
@@ -69,7 +74,7 @@ export async function repairRing(context: RepairContext): Promise<void> {
   }
 }
 
-/** A repair compares all replicas of a row, and fails when one of them is away. */
+/** Waits until the node sees all its peers, because a repair fails if a replica is down. */
 export async function awaitOthers(
   node: PlannedNode,
   { plan, hosts, clock, onProgress }: Pick<RepairContext, 'plan' | 'hosts' | 'clock' | 'onProgress'>,
@@ -94,7 +99,7 @@ async function repairKeyspace(node: PlannedNode, keyspace: string, context: Repa
   if (since !== undefined) {
     const asked: RepairAsked = { keyspace, address: node.address, ranges, since };
     await gate({ ...waits, onWaiting }, async () =>
-      (await repairedSince(session, asked)) === 'running' ? 'it was begun before, and runs' : undefined,
+      (await repairedSince(session, asked)) === 'running' ? 'an earlier repair is still running' : undefined,
     );
     if ((await repairedSince(session, asked)) === 'done') return tell('already');
   }
@@ -104,11 +109,14 @@ async function repairKeyspace(node: PlannedNode, keyspace: string, context: Repa
     const fault = await tryRepair(node, request, { hosts, waits: { ...waits, onWaiting } });
     if (fault === undefined) return tell('done');
     if (attempt === ATTEMPTS_MAX) throw notRepaired(node, keyspace, fault);
-    tell('waiting', `it is tried again: ${fault}`);
+    tell('waiting', `retrying: ${fault}`);
   }
 }
 
-/** @returns why it failed. @throws ClusterRefused when Cassandra has restarted: as what, the command finds out when it is run again. */
+/**
+ * @returns the failure message, or undefined on success.
+ * @throws ClusterRefused if Cassandra restarted. The command must then be rerun, to check the node's new state.
+ */
 async function tryRepair(
   node: PlannedNode,
   request: NodeParameters<'repair-begin'>,
@@ -120,20 +128,20 @@ async function tryRepair(
   await gate(waits, async () => {
     const look = await hosts.ask(node, 'repair-look', { number });
     const isLost = startedAt === undefined ? look.state === 'unknown' : look.startedAt !== startedAt;
-    if (isLost) throw notRepaired(node, request.keyspace, 'Cassandra has started again meanwhile');
-    // Cassandra lists every range of tokens.
+    if (isLost) throw notRepaired(node, request.keyspace, 'Cassandra restarted during the repair');
+    // Remove the long list of token ranges from the message.
     if (look.state === 'failed') fault = look.said.replace(/ for range \[.*\]\]/, '');
-    // It is unknown until a thread has taken it up.
+    // The state is `unknown` while the repair is queued.
     return look.state === 'running' || look.state === 'unknown' ? RUNS : undefined;
   });
   return fault;
 }
 
 function notRepaired({ name }: PlannedNode, keyspace: string, why: string): ClusterRefused {
-  return new ClusterRefused(`${keyspace} of ${name} is not repaired: ${why}`);
+  return new ClusterRefused(`the repair of ${keyspace} on ${name} failed: ${why}`);
 }
 
-/** A clock whose sleeps grow. */
+/** Wraps a clock so that its sleeps back off exponentially. */
 function patient(clock: Clock): Clock {
   let ms = FIRST_LOOK_MS;
   return {

@@ -1,17 +1,17 @@
-/** What ring nodes have repaired by hand since a moment, as Cassandra keeps it for thirty days: a command that was stopped goes on from there. */
+/** Queries Cassandra's 30-day repair history, so that an interrupted `ring repair` can skip finished work. */
 
 import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
 
 export interface RepairAsked {
   readonly keyspace: string;
-  /** Of the node that leads the repair. */
+  /** Address of the repair coordinator. */
   readonly address: string;
   readonly ranges: 'own' | 'primary';
   /** In ms. */
   readonly since: number;
 }
 
-/** `running`: begun since, and neither ended nor failed. */
+/** Returns the state of the matching manual repairs that started after `since`. */
 export async function repairedSince(
   session: Pick<RingSession, 'read'>,
   { keyspace, address, ranges, since }: RepairAsked,
@@ -39,7 +39,7 @@ export async function repairedSince(
 
 type Row = Readonly<Record<string, unknown>>;
 
-/** Scheduled repairs take one range at a time, and leave out what conditional writes decided. */
+/** Excludes scheduled repairs, which cover one range at a time and skip the Paxos repair. */
 function isByHand(ranges: RepairAsked['ranges']): (row: Row) => boolean {
   return ({ options }) => {
     const { repairPaxos, paxosOnly, primaryRange } = (options ?? {}) as Readonly<Record<string, string>>;

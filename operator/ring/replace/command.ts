@@ -1,4 +1,4 @@
-/** `picl-idp ring replace`: says what it will do, asks, and gives a node its rows again. */
+/** `picl-idp ring replace`: rebuilds a node that lost its data, after confirmation. */
 
 import { nodeNamed } from '../node-named.ts';
 import { type OperationOptions, runOperation, type Terminal } from '../operation.ts';
@@ -9,7 +9,7 @@ export interface ReplaceOptions extends OperationOptions {
   readonly newVolume: boolean;
 }
 
-/** @throws ClusterRefused when nothing was done; what `replaceNode` throws. */
+/** @throws the errors of `runOperation` and `replaceNode`. */
 export function replaceAndPrint(
   environment: string | undefined,
   options: ReplaceOptions,
@@ -19,14 +19,14 @@ export function replaceAndPrint(
     const node = nodeNamed(context.plan, options.node);
     return {
       announcement: [
-        `${node.name} at ${node.address} takes all its rows from the other ring nodes: ten minutes on AWS, and two more for each GiB`,
-        'First these compare theirs, so that none is lost with it. Then it streams them. Last it gets what was written meanwhile.',
-        'Clients go on. Until it is done, no other ring node of its region may be away: stop no machine.',
+        `${node.name} at ${node.address} will be rebuilt from the other Cassandra nodes. Expect ten minutes on AWS, plus two per GiB.`,
+        'Steps: repair the remaining nodes, stream the data, then repair the writes missed during streaming.',
+        'The service stays available. Do not stop another Cassandra node in this region until the command finishes.',
       ],
       summary: () => ({ dryRun: options.dryRun, node: node.name }),
       downNodes: [node],
       run: (context) => replaceNode({ ...context, node, newVolume: options.newVolume }),
-      outcome: () => `${node.name} has its rows again`,
+      outcome: () => `rebuilt ${node.name}`,
     };
   });
 }

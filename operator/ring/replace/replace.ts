@@ -1,4 +1,7 @@
-/** Gives a ring node that lost its rows all of them again: under its old name and address, and before it answers anybody. */
+/**
+ * Rebuilds a Cassandra node that lost its data. It keeps its name and address, and streams its data before it serves
+ * reads.
+ */
 
 import type { Admission } from '../../../app/cassandra-node/configuration/admit.ts';
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
@@ -17,7 +20,7 @@ import { faultsOf } from '../survey.ts';
 export interface ReplaceContext extends Omit<OperationContext, 'session'> {
   readonly node: PlannedNode;
   readonly session: Pick<RingSession, 'read'>;
-  /** Whether it gets an empty volume in place of the one that is lost, or has a file that cannot be read. */
+  /** Whether to first replace a lost or corrupt volume with an empty one. */
   readonly newVolume: boolean;
 }
 
@@ -25,8 +28,8 @@ const STAGES = ['pre-repair', 'streaming', 'post-repair'] as const;
 type Stage = (typeof STAGES)[number];
 
 /**
- * Goes on after a stop, from what the turn and the node's volume say.
- * @throws ClusterRefused when another node is not well, or this one has its rows; GateClosed after a timeout.
+ * Resumable: progress is derived from the resume state and the node's volume.
+ * @throws ClusterRefused if another node is unhealthy or this node still has data; GateClosed on a timeout.
  */
 export async function replaceNode(context: ReplaceContext): Promise<void> {
   const { plan, node, newVolume, hosts, lock } = context;
@@ -41,7 +44,7 @@ export async function replaceNode(context: ReplaceContext): Promise<void> {
       await lock?.record(stateAt('pre-repair'));
       if (newVolume && volume !== 'empty')
         await takeStep(STEPS.replaceVolume(node.name), context, () => hosts.newVolume(node));
-      // Once it takes no writes any more: one that it had confirmed would else be left with one replica.
+      // Repair only after the node has stopped. Otherwise a write that it acknowledged could be left with one replica.
       await repairAll(context, [node]);
     }
   }
@@ -58,25 +61,25 @@ export async function replaceNode(context: ReplaceContext): Promise<void> {
   await lock?.record('');
 }
 
-/** A record of a run that nobody ended may be months old. */
+/** The resume state may be months old, and the node may have lost its data again since. */
 async function isLostAgain({ node, newVolume, hosts }: ReplaceContext): Promise<boolean> {
   const volume = await hosts.admit(node).catch(() => undefined);
   if (volume === 'empty') return true;
   return newVolume && volume !== 'joining' && (await faultsOf(hosts, [node])) !== undefined;
 }
 
-/** @throws ClusterRefused unless the node has no rows, or is to lose them. */
+/** @throws ClusterRefused unless the volume is empty, is still streaming, or will be replaced. */
 async function lookAtVolume({ node, newVolume, hosts }: ReplaceContext): Promise<Admission | 'unknown' | undefined> {
-  let why = `${node.name} has its rows`;
+  let why = `${node.name} still has data`;
   try {
     const volume = await hosts.admit(node);
-    // A restore that was given up: that is no stream to go on with.
+    // An abandoned restore also reports `joining`, but has no stream to resume.
     const isRestoring = volume === 'joining' && (await hosts.ask(node, 'restore-look')).stage !== 'none';
     if (isRestoring && newVolume) return 'restored';
     if (volume === 'empty' || (volume === 'joining' && !isRestoring) || newVolume) return volume;
   } catch (error) {
     if (newVolume) return undefined;
-    why = `nobody can look at the volume of ${node.name}: ${explain(error)}`;
+    why = `cannot inspect the volume of ${node.name}: ${explain(error)}`;
   }
-  throw new ClusterRefused(`${why}; --new-volume gives it an empty one all the same`);
+  throw new ClusterRefused(`${why}; pass --new-volume to replace the volume anyway`);
 }

@@ -1,25 +1,28 @@
-/** Which backups of the nodes belong together. AWS Backup takes those of a night one by one, within an hour. */
+/** Groups the nodes' snapshots into backup sets. AWS Backup takes a night's snapshots separately, within one hour. */
 
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import { type RingPlan, servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
 import { BACKUP_TIME_TAG, type Backup, type Backups } from '../../cluster/target.ts';
 
 export interface BackupSet {
-  /** The time of the first one, such as `2026-12-24T09:12:07Z`. */
+  /** Time of the first snapshot, such as `2026-12-24T09:12:07Z`. */
   readonly name: string;
-  /** The same in ms. */
+  /** The same time, in ms. */
   readonly at: number;
-  /** The time of the last one, as text: what was written until then may be in the set. */
+  /** Time of the last snapshot. The set may contain writes up to then. */
   readonly until: string;
   /** Nodes that have older backups, and none in the set. */
   readonly failed: readonly string[];
-  /** By the names of the nodes. */
+  /** Snapshots by node name. */
   readonly backups: ReadonlyMap<string, Backup>;
 }
 
 const APART_MS_MAX = 2 * 3_600_000;
 
-/** Oldest first. A set has each node's backup that is nearest to its time, so that one taken by hand splits no night. */
+/**
+ * Returns the sets, oldest first. Each uses every node's nearest snapshot, so a manual snapshot does not split a
+ * nightly set.
+ */
 export function backupSets(backups: Backups): readonly BackupSet[] {
   const all = [...backups].flatMap(([node, own]) => own.map(({ at }) => ({ node, at })));
   const begun: { readonly at: number; readonly nodes: Set<string> }[] = [];
@@ -46,24 +49,24 @@ export function backupSets(backups: Backups): readonly BackupSet[] {
   });
 }
 
-/** To the second. */
+/** Formats a time as ISO 8601 without milliseconds. */
 export function timeText(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d+/, '');
 }
 
-/** @param typed a set's name, or as much of its beginning as tells it from the others. @throws ClusterRefused that lists them. */
+/** @param typed a set's name or a unique prefix of it. @throws ClusterRefused listing the candidates. */
 export function setNamed(sets: readonly BackupSet[], typed: string): BackupSet {
   const begin = typed.trim().toUpperCase().replace(' ', 'T');
   const found = sets.filter(({ name }) => begin !== '' && name.startsWith(begin));
   if (found[0] !== undefined && found.length === 1) return found[0];
   const allowed = (found.length > 1 ? found : sets).map(({ name }) => name).join(', ');
-  throw new ClusterRefused(`--backup: got "${typed}", allowed: ${allowed || 'nothing, the ring has no backup'}`);
+  throw new ClusterRefused(`--backup: got "${typed}", allowed: ${allowed || 'nothing, the cluster has no backups'}`);
 }
 
 /**
- * A write is with a majority of its region's racks.
- * @param nodes.without members of that time that have no backup.
- * @throws ClusterRefused unless a majority of the racks of each region is whole.
+ * Checks that the set contains every quorum write. Such a write reached a majority of its region's racks.
+ * @param nodes.without nodes that were members at the time but have no snapshot.
+ * @throws ClusterRefused unless a majority of each region's racks is fully backed up.
  */
 export function requireEnough(
   plan: RingPlan,
@@ -79,7 +82,7 @@ export function requireEnough(
     if (2 * broken.length < racks.length) continue;
     const without = broken.flat().filter((name) => !nodes.backedUp.includes(name));
     throw new ClusterRefused(
-      `there is no backup of ${without.join(', ')} from then, and ${region} cannot do without so many: take another time, or tag copies from the other region with ${BACKUP_TIME_TAG} (docs/ring-restore.md#copies-from-the-other-region)`,
+      `this backup has no snapshot of ${without.join(', ')}, which leaves ${region} without a quorum: choose another backup, or tag copies from the other region with ${BACKUP_TIME_TAG} (docs/ring-restore.md#copies-from-the-other-region)`,
     );
   }
 }

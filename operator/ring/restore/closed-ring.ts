@@ -1,4 +1,7 @@
-/** What is done by CQL around a restore: the ring of before is closed, and the restored one opened once it has nothing that was ended since. */
+/**
+ * The CQL steps of a full restore: lock services out of the old cluster, and reopen the restored one after reapplying
+ * revocations.
+ */
 
 import { ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
 import { initializeRing } from '../../../app/operator/cluster/initialize-ring.ts';
@@ -19,31 +22,31 @@ import { completeJournals } from './journals.ts';
 import { withStore } from './operator-store.ts';
 import { type Replayed, replayEntry } from './replay.ts';
 
-/** Nodes remember rights for 10 s, and the feed withholds an event for 15. */
+/** Nodes cache permissions for 10 s, and the feed delays an event by 15 s. */
 const LAST_EVENT_MS = 27_000;
-/** For nodes that have just started, and a balancer that has to notice them. */
+/** Allows for nodes that have just started, and for the load balancer's health checks. */
 const ANSWER_MS_MAX = 300_000;
 const ENTRIES_AT_ONCE = 16;
 const TOLD_EVERY = 1000;
-/** The ring refuses the writes of a clock that is further ahead. */
+/** Cassandra rejects write timestamps that are further in the future. */
 const AHEAD_MS_MAX = 3_600_000;
 
-/** All that gives access, or belongs to something that does. Mails that wait have codes in them. */
+/** Tables with credentials or data tied to them. Queued emails contain codes. */
 export const CREDENTIAL_TABLES = [
   ...['sessions', 'account_sessions', 'one_time_tokens', 'newest_tokens'],
   ...['devices', 'session_devices', 'device_commands', 'mails', 'newest_mails'],
 ];
 
 interface Restore {
-  /** Of the backup, in ms. */
+  /** Time of the backup, in ms. */
   readonly at: number;
-  /** Goes on with what the journals have, where a ring or a journal does not answer. */
+  /** Continues with the available journal entries if the cluster or a journal is unreachable. */
   readonly thoughUnrecorded: boolean;
 }
 
 /**
- * Has the ring of before take no more changes, and saves its last ones.
- * @throws ClusterRefused when it does not succeed.
+ * Revokes the services' permissions and copies the last events to the journals.
+ * @throws ClusterRefused if either fails.
  */
 export function closeRing(context: ClusterContext, { at, thoughUnrecorded }: Restore): Promise<void> {
   const { target, clock, onProgress } = context;
@@ -51,7 +54,7 @@ export function closeRing(context: ClusterContext, { at, thoughUnrecorded }: Res
   const failed = (error: unknown) => {
     if (thoughUnrecorded) return onProgress({ ...step, state: 'warning', detail: explain(error) });
     throw new ClusterRefused(
-      `the last events of the ring cannot be saved: ${explain(error)}. --though-unrecorded goes on with what the journals have; picl-idp cluster init opens a ring again that has its volumes`,
+      `cannot save the cluster's last events: ${explain(error)}. Pass --though-unrecorded to continue with the journals as they are, or run picl-idp cluster init to reopen a cluster that still has its volumes`,
     );
   };
   return takeStep(step, context, async () => {
@@ -62,17 +65,20 @@ export function closeRing(context: ClusterContext, { at, thoughUnrecorded }: Res
   });
 }
 
-/** Repairs a restored ring, gives it today's schema and passwords, ends what was ended since, and lets services in. */
+/**
+ * Repairs the restored cluster, updates its schema and role passwords, reapplies revocations, and grants services
+ * access.
+ */
 export async function openRestored(given: ClusterContext, { at, thoughUnrecorded }: Restore): Promise<void> {
-  // It knows the passwords of its night.
+  // The restored cluster has the role passwords from the time of the backup.
   const context = { ...given, target: { ...given.target, login: (role: RingRole) => given.target.login(role, at) } };
   const { target, plan, hosts, clock, onProgress } = context;
   await takeStep(STEPS.logIn, context, (onWaiting) =>
-    gate({ what: 'a login with the password that the backup has', msMax: ANSWER_MS_MAX, clock, onWaiting }, () =>
+    gate({ what: "log in with the backup's password", msMax: ANSWER_MS_MAX, clock, onWaiting }, () =>
       withSession(target, async () => undefined),
     ),
   );
-  // Before any conditional write: the nodes are of different minutes, and each knows other decisions.
+  // Repair before any LWT: the snapshots were taken minutes apart, so the nodes' Paxos states differ.
   await withSession(target, (session) => repairAll({ ...context, session }));
   const step = STEPS.openCluster;
   await takeStep(step, context, async (onWaiting) => {
@@ -105,7 +111,7 @@ function endSessions(context: ClusterContext): Promise<void> {
   );
 }
 
-/** All of it, not only what is newer than the backup: that may be of a ring which was half restored itself. */
+/** Replays the entire journal, because the backup may itself have been taken during a restore. */
 function replayJournal(
   { region, place, thoughUnrecorded }: { readonly region: string; readonly place: string } & Omit<Restore, 'at'>,
   context: ClusterContext,
@@ -117,7 +123,7 @@ function replayJournal(
       yield* openJournal(place).read(0);
     } catch (error) {
       if (!thoughUnrecorded) throw error;
-      onProgress({ ...step, state: 'warning', detail: `it cannot be read to its end: ${explain(error)}` });
+      onProgress({ ...step, state: 'warning', detail: `the journal could only be read in part: ${explain(error)}` });
     }
   }
   return takeStep(step, context, (onWaiting) =>
@@ -134,12 +140,12 @@ function replayJournal(
         entries += 1;
         if (entries % TOLD_EVERY === 0) onWaiting(`${entries} entries so far`);
       });
-      // Generations are times: the next ones must be above that of a dbwriter whose clock was ahead.
+      // Generations are timestamps. New ones must exceed any that a dbwriter with a fast clock issued.
       if (highest > clock.now()) {
-        onWaiting('for the time of the highest generation');
+        onWaiting('the clock has not reached the highest generation yet');
         await clock.sleep(Math.min(highest - clock.now(), AHEAD_MS_MAX));
       }
-      return `accounts deleted: ${changed.deleted.size}, verified: ${changed.verified.size}, whose password must be reset: ${changed.mustReset.size}`;
+      return `accounts deleted: ${changed.deleted.size}, verified: ${changed.verified.size}, requiring a password reset: ${changed.mustReset.size}`;
     }),
   );
 }

@@ -1,4 +1,4 @@
-/** `picl-idp ring restore`: lists backups, or says what going back to one costs, asks, and does it. */
+/** `picl-idp ring restore`: lists backups, or restores a node or the cluster after confirmation. */
 
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import { servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
@@ -27,7 +27,7 @@ export interface RestoreOptions extends OperationOptions {
   readonly thoughUnrecorded: boolean;
 }
 
-/** @throws ClusterRefused when nothing was done; what `restoreNode` and `restoreRing` throw. */
+/** @throws the errors of `runOperation`, `restoreNode` and `restoreRing`. */
 export async function restoreAndPrint(
   environment: string | undefined,
   options: RestoreOptions,
@@ -36,7 +36,7 @@ export async function restoreAndPrint(
   const { backup, node, all, ring, contact } = options;
   if (node === undefined && !all) {
     if (backup !== undefined)
-      throw new ClusterRefused('what goes back: one node by --node, or the whole ring by --all');
+      throw new ClusterRefused('specify what to restore: one node with --node, or the cluster with --all');
     return listBackups(await openTarget({ environment, ring, contact }), options, terminal.output);
   }
   return runOperation(environment, { ...options, ...terminal }, async (context) => {
@@ -69,17 +69,17 @@ function ofNode(
   const node = nodeNamed(context.plan, name);
   const backup = set.backups.get(name);
   if (backup === undefined)
-    throw new ClusterRefused(`${set.name} has no backup of ${name}: picl-idp ring replace needs none`);
+    throw new ClusterRefused(`${set.name} has no backup of ${name}: use picl-idp ring replace, which needs none`);
   return {
     announcement: [
-      `${name} gets a volume of its backup of ${timeText(backup.at)}: ten minutes on AWS, and one more for each GiB`,
-      'It gets all that was written since from the others, and answers nobody before. Nothing is lost.',
-      'Clients go on. Until it is done, no other ring node of its region may be away: stop no machine.',
+      `${name} will be restored from its backup of ${timeText(backup.at)}. Expect ten minutes on AWS, plus one per GiB.`,
+      'The node is repaired from its peers before it serves reads. No data is lost.',
+      'The service stays available. Do not stop another Cassandra node in this region until the command finishes.',
     ],
     summary: () => ({ dryRun, node: name, backup: set.name }),
     downNodes: [node],
     run: (context) => restoreNode(node, backup, context),
-    outcome: () => `${name} has its rows again`,
+    outcome: () => `restored ${name}`,
   };
 }
 
@@ -103,22 +103,24 @@ async function ofRing(
           ? undefined
           : await readSummary(place, { from: set.at, now: clock.now() }).catch(unreadable);
       if (read !== undefined)
-        return `The journal of ${region}, last written at ${timeText(read.until)}, has since: deletions ${read.deletions}, new passwords ${read.passwords}.`;
+        return `Journal of ${region}, last written at ${timeText(read.until)}. Since the backup: deletions ${read.deletions}, new passwords ${read.passwords}.`;
       const fault = `the journal of ${region} ${lack}, so deleted accounts and replaced passwords may come back`;
       if (thoughUnrecorded) return `WARNING: ${fault}.`;
-      throw new ClusterRefused(`${fault}: --though-unrecorded restores all the same`);
+      throw new ClusterRefused(`${fault}: pass --though-unrecorded to restore anyway`);
     }),
   );
   const empty = plan.nodes.filter(({ name }) => !set.backups.has(name)).map(({ name }) => name);
   return {
     announcement: [
-      `${plan.name}: THE WHOLE RING GOES BACK TO ${set.name}, and all regions answer 503 meanwhile: 20 minutes on AWS, and one more for each GiB of a node`,
-      `Its last snapshot is of ${set.until}: a mistake from before that is NOT undone.`,
-      'Accounts that were made since are lost. Everybody is signed out.',
-      'Accounts that were deleted since stay so. Whoever has set a password since must reset it by mail.',
+      `${plan.name}: THE ENTIRE CLUSTER WILL BE RESTORED TO ${set.name}, and all regions return 503 meanwhile. Expect 20 minutes on AWS, plus one per GiB on a node.`,
+      `The last snapshot was taken at ${set.until}. Earlier changes are NOT undone.`,
+      'Accounts created since the backup are lost. All users are signed out.',
+      'Deleted accounts stay deleted. Users who set a password since the backup must reset it by email.',
       ...journals,
-      ...(empty.length === 0 ? [] : [`Without a backup, and filled by the others: ${empty.join(', ')}.`]),
-      'No ring can record this turn: see that nobody else works on it.',
+      ...(empty.length === 0
+        ? []
+        : [`These nodes have no backup and will stream from their peers: ${empty.join(', ')}.`]),
+      'This command cannot take the operator lock. Make sure that no other operator command is running.',
     ],
     summary: () => ({ dryRun, backup: set.name }),
     skipLock: true,
@@ -129,6 +131,6 @@ async function ofRing(
         open: (members) => openRestored({ ...context, plan: members }, { at: set.at, thoughUnrecorded }),
       }),
     outcome: () =>
-      `restored to ${set.name}: repeat what operators have changed since, storage nodes and fences, and run picl-idp doctor`,
+      `restored to ${set.name}: reapply later changes to storage nodes and fences, then run picl-idp doctor`,
   };
 }

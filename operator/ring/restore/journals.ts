@@ -1,4 +1,4 @@
-/** The journals of a ring's regions: whether they are written, and the last events, which dbwriters had no time to write. */
+/** Checks the regions' journals for gaps, and appends the last events that dbwriters had not yet written. */
 
 import { explain } from '../../../app/operator/explain.ts';
 import { textOf } from '../../../app/storage/cassandra/columns.ts';
@@ -13,30 +13,33 @@ import type { Need } from '../status/needs.ts';
 import { withStore } from './operator-store.ts';
 
 const DAY_MS = 86_400_000;
-/** Dbwriters write every five minutes at least. */
+/** Dbwriters write a heartbeat every five minutes. */
 const SILENT_MS_MAX = 3_600_000;
-/** They catch up from the feed, which has a month. */
+/** Dbwriters can fill a gap from the event feed, which retains a month. */
 const CAUGHT_UP_MS_MAX = 28 * DAY_MS;
 const EVENTS_AT_ONCE = 500;
 
 interface Summary {
-  /** Of its last entry, in ms. */
+  /** Time of the last entry, in ms. */
   readonly until: number;
-  /** Of how many accounts. */
+  /** Both counts are of distinct accounts. */
   readonly deletions: number;
   readonly passwords: number;
-  /** It was begun after the moment, perhaps in place of one that was lost: what lies between is in the feed alone. */
+  /** The journal starts after `from`, perhaps because it replaced a lost one. Only the feed has the earlier events. */
   readonly isYounger: boolean;
 }
 
-/** What a journal has from a moment on, in ms. @returns undefined when it lacks a part of that which the feed has no more. */
+/**
+ * Summarizes a journal from the time `from`, in ms. @returns undefined if it has a gap that the feed can no longer
+ * fill.
+ */
 export async function readSummary(
   place: string,
   { from, now }: { readonly from: number; readonly now: number },
 ): Promise<Summary | undefined> {
   if (now - from > (JOURNAL_DAYS - 1) * DAY_MS) return undefined;
   const since = from - SILENT_MS_MAX;
-  // An entry may be there twice.
+  // Entries can be duplicated.
   const [deleted, changed] = [new Set<string>(), new Set<string>()];
   let until = 0;
   const beats: number[] = [];
@@ -55,7 +58,7 @@ export async function readSummary(
   return { until, deletions: deleted.size, passwords: changed.size, isYounger };
 }
 
-/** Regions whose journal would be missed by a restore. */
+/** Reports the regions whose journal is stale or unreadable, which would block a restore. */
 export async function silentJournals(
   { journals }: Pick<RingTarget, 'journals'>,
   now: number,
@@ -72,18 +75,18 @@ export async function silentJournals(
 }
 
 /**
- * Adds to each journal what its region's feed has beyond it.
- * @param from of the backup, in ms.
- * @throws StoreUnavailable; Error when some may be missing.
+ * Appends each region's remaining feed events to its journal.
+ * @param from time of the backup, in ms.
+ * @throws StoreUnavailable; Error if events may be missing.
  */
 export async function completeJournals(target: RingTarget, from: number): Promise<void> {
   const starts = new Map<string, string>();
   for (const [region, place] of target.journals) {
-    // One that cannot be read cannot be added to either, which is told below.
+    // If the journal is unreadable, the append below fails too and reports the error.
     const summary = await readSummary(place, { from, now: Date.now() }).catch(() => undefined);
     if (summary?.isYounger !== false) starts.set(region, cursorAt(from - SILENT_MS_MAX));
   }
-  // First what one region can say, so that it is saved though another one does not answer.
+  // Read at LOCAL_QUORUM first, so that those events are saved even if another region is down.
   for (const reading of [(client: RingClient) => client, strictly])
     for (const [region, place] of target.journals)
       await withStore(target, region, (_store, client) =>
@@ -91,7 +94,7 @@ export async function completeJournals(target: RingTarget, from: number): Promis
       );
 }
 
-/** @param start a cursor; undefined: where the journal's writers are. */
+/** @param start a feed cursor, or undefined to continue from the dbwriters' position. */
 async function copyFeed(
   client: RingClient,
   { region, place, start }: { readonly region: string; readonly place: string; readonly start: string | undefined },
@@ -107,9 +110,9 @@ async function copyFeed(
   } while (cursor !== undefined);
 }
 
-/** Asks every region for events. A feed ends without a word where the store is unavailable, so that is another error here. */
+/** Reads events at EACH_QUORUM. Wraps errors, because the feed would silently treat StoreUnavailable as its end. */
 function strictly(client: RingClient): RingClient {
-  const fail = (cause: unknown) => Promise.reject(new Error('the feed cannot be read to its end', { cause }));
+  const fail = (cause: unknown) => Promise.reject(new Error('the event feed could only be read in part', { cause }));
   const everywhere: readonly string[] = [STATEMENTS.eventHoursFrom, STATEMENTS.eventsAfter];
   return {
     ...client,

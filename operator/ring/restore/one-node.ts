@@ -1,4 +1,7 @@
-/** Puts one node back to its backup, in a ring that goes on. It has forgotten what it promised since, so it is repaired before anybody asks it. */
+/**
+ * Restores one node into a running cluster. The node has lost its recent writes and Paxos promises, so it is repaired
+ * before it joins.
+ */
 
 import { AWAY_DAYS_MAX } from '../../../app/cassandra-node/configuration/volume.ts';
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
@@ -15,11 +18,12 @@ import { faultsOf, statusAtStart } from '../survey.ts';
 import { giveVolume, isAt, prepareVolumes, reachMachine, refuseHalfRestored } from './volumes.ts';
 
 const DAY_MS = 86_400_000;
-const INSTEAD = 'take a newer one, or picl-idp ring replace --new-volume, which needs none';
+const INSTEAD = 'choose a newer backup, or use picl-idp ring replace --new-volume, which needs none';
 
 /**
- * Goes on after a stop, from what the turn and the node's volume say.
- * @throws ClusterRefused when another node is not well, or the backup would bring back what is gone; GateClosed after a timeout.
+ * Resumable: progress is derived from the resume state and the node's volume.
+ * @throws ClusterRefused if another node is unhealthy or the backup would resurrect deleted data; GateClosed on a
+ * timeout.
  */
 export async function restoreNode(node: PlannedNode, backup: Backup, context: OperationContext): Promise<void> {
   const { plan, hosts, lock } = context;
@@ -28,9 +32,9 @@ export async function restoreNode(node: PlannedNode, backup: Backup, context: Op
   await requireOthers(others, { ...context, name });
   const repaired = `restore:repaired:${name}:${backup.id}` as const;
   const volume = await reachMachine(node, context);
-  // One that joined a moment ago may still have its mode.
+  // Also check health, because a node that has just joined may still have its join mode.
   const isAside = isAt(volume, backup, 'restore-node') && (await faultsOf(hosts, [node])) !== undefined;
-  // Nobody knows for how long one has been aside since its repair.
+  // Repair again if the node has not joined, because the recorded repair could be arbitrarily old.
   if (!wasInterruptedAt(lock, repaired) || isAside) {
     await refuseHalfRestored(hosts, others);
     await refuseStale(backup.at, others, context);
@@ -41,35 +45,36 @@ export async function restoreNode(node: PlannedNode, backup: Backup, context: Op
         await prepareVolumes([{ node, backup }], context);
         await giveVolume(node, backup, context);
       }
-      // The volume of a node that is down is backed up each night all the same.
+      // A recent snapshot can hold old data, because a node's volume is also backed up while the node is down.
       await refuseStale((await hosts.ask(node, 'restore-look')).memberAt, others, context);
       await repairAll(context, [node]);
       await hosts.admit(node, 'restore-node');
     }
     await awaitStep(STEPS.startUnjoined(name), context, async () => {
       const { live, schemaVersions, hostId: restored } = await statusAtStart(hosts, node);
-      // A node that was removed and added again is another one to Cassandra, with other rows.
+      // A node that was removed and added again has a new host ID and different ranges.
       if (restored !== hostId)
-        throw new ClusterRefused(`the backup is of a node that has left the ring since: ${INSTEAD}`);
-      if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra starts';
-      if (!others.every(({ address }) => live.includes(address))) return 'it does not see all others';
-      return Object.keys(schemaVersions).length === 1 ? undefined : 'it has the schema of its backup';
+        throw new ClusterRefused(`the backup is of a node that has since left the cluster: ${INSTEAD}`);
+      if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra is starting';
+      if (!others.every(({ address }) => live.includes(address))) return 'the node does not see all its peers';
+      return Object.keys(schemaVersions).length === 1 ? undefined : "the node still has the backup's schema";
     });
     await repairNode(STEPS.repairRestored(name), node, context);
     await lock?.record(repaired);
   }
   await awaitStep(STEPS.join(name), context, async () => {
-    // It may have started again since its repair.
-    if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra starts';
+    // The node may have restarted since its repair, which isolates it again.
+    if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra is starting';
     await hosts.ask(node, 'join');
     return faultsOf(hosts, plan.nodes);
   });
   await repairNode(STEPS.postRepair(name), node, context);
-  // Its backup may be from before `ring add`. No repair reaches the rows that it gave away then, and `ring remove` would hand them back.
+  // The backup may predate `ring add` and hold ranges that the node no longer owns. Repairs skip those ranges, and a
+  // later `ring remove` would make their stale data live again.
   await rewriteFiles(node, 'cleanup', context);
 }
 
-/** A repair gives all others what the node has and they have not. @param at of its rows, in ms. */
+/** Rejects data that is too old, because a repair would spread it to the peers. @param at time of the data, in ms. */
 async function refuseStale(
   at: number,
   others: readonly PlannedNode[],
@@ -77,16 +82,16 @@ async function refuseStale(
 ): Promise<void> {
   if (clock.now() - at > AWAY_DAYS_MAX * DAY_MS)
     throw new ClusterRefused(
-      `the backup is not of a member of the last ${AWAY_DAYS_MAX} days, and may have rows whose deletion the ring has forgotten: ${INSTEAD}`,
+      `the backup is not of a node that was up in the last ${AWAY_DAYS_MAX} days, and could resurrect deleted data: ${INSTEAD}`,
     );
   const volumes = await Promise.all(others.map((other) => hosts.ask(other, 'restore-look')));
   if (volumes.some(({ ringRestoredAt }) => ringRestoredAt > at))
     throw new ClusterRefused(
-      `the whole ring was restored after this backup, which has the sessions that ended then: ${INSTEAD}`,
+      `this backup predates a full-cluster restore, and has the sessions that the restore revoked: ${INSTEAD}`,
     );
 }
 
-/** As the others know it. @throws ClusterRefused when none says. */
+/** Returns the node's host ID according to its peers. @throws ClusterRefused if no peer reports one. */
 async function hostIdOf(
   node: PlannedNode,
   others: readonly PlannedNode[],
@@ -97,7 +102,7 @@ async function hostIdOf(
   if (hostId !== undefined) return hostId;
   throw new ClusterRefused(
     views.some(({ hostIds }) => hostIds !== undefined)
-      ? `${node.name} is no member of the ring: picl-idp ring add brings it in`
-      : 'the release of the other nodes cannot tell whose a backup is: picl-idp ring replace --new-volume needs none',
+      ? `${node.name} is not a cluster member: use picl-idp ring add`
+      : "the release on the other nodes cannot verify the backup's host ID: use picl-idp ring replace --new-volume, which needs no backup",
   );
 }

@@ -1,4 +1,7 @@
-/** The store as dbwriters have it, over the operator's one connection: for a ring that is closed to them. It opens nothing that is sealed. */
+/**
+ * Opens the dbwriters' store over the operator's connection, for use while services are locked out. It decrypts no
+ * account data.
+ */
 
 import { connectAsOperator } from '../../../app/operator/cluster/ring-session.ts';
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
@@ -7,10 +10,10 @@ import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
 import type { RingTarget } from '../../cluster/target.ts';
 
 const REQUESTS_MAX = 1024;
-/** Through a tunnel, from anywhere. */
+/** Allows for a port forward from a distant network. */
 const REQUEST_MS_MAX = 15_000;
 
-/** @param region whose feed the store reads. @throws LoginRefused, StoreUnavailable */
+/** @param region the region whose event feed the store reads. @throws LoginRefused, StoreUnavailable */
 export async function withStore<Result>(
   target: RingTarget,
   region: string,
@@ -34,7 +37,7 @@ export async function withStore<Result>(
     },
     region,
     now: Date.now,
-    // It makes no token.
+    // Unused, because this store creates no tokens.
     sessionIdleMs: 0,
   });
   return use(store, client).finally(() => store.close());

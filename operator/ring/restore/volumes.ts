@@ -1,4 +1,4 @@
-/** The volumes of ring nodes during a restore: they say how far it is. */
+/** Creates, switches and inspects node volumes during a restore. Each volume records its restore stage. */
 
 import type { NodeAnswer } from '../../../app/cassandra-node/commands/table.ts';
 import { ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
@@ -11,7 +11,10 @@ import { MACHINE_MS_MAX, type StepContext, takeStep } from '../steps.ts';
 
 export type RestoreState = NodeAnswer<'restore-look'>;
 
-/** Raises the machine of a node that has none. @throws ClusterRefused for a release that would start on a backup unasked. */
+/**
+ * Reads a node's restore state, starting its instance if necessary.
+ * @throws ClusterRefused if the node's release would start on a backup without admission.
+ */
 export async function reachMachine(
   node: PlannedNode,
   { hosts, clock, onProgress }: StepContext,
@@ -22,7 +25,7 @@ export async function reachMachine(
     await hosts.ask(node, 'restore-look').catch(async (error: unknown) => {
       if (error instanceof CommandUnknown)
         throw new ClusterRefused(
-          `the release of ${node.name} would serve from a backup at once: deploy a ring image of these sources, and end its machine`,
+          `the release on ${node.name} would serve from a backup immediately: deploy a Cassandra image built from this version, and terminate the instance`,
         );
       await hosts.raise(node);
       throw error;
@@ -49,16 +52,19 @@ export async function prepareVolumes(wanted: readonly WantedVolume[], context: S
   });
 }
 
-/** Resolves when the node's former Cassandra is gone, and its next one waits to be admitted. @param backup undefined: an empty volume. */
+/**
+ * Switches a node to a new volume, and waits until its new instance is ready for admission.
+ * @param backup undefined for an empty volume.
+ */
 export function giveVolume(node: PlannedNode, backup: Backup | undefined, context: StepContext): Promise<void> {
   const { hosts, clock } = context;
   const step = backup === undefined ? STEPS.attachEmpty(node.name) : STEPS.attachBackup(node.name, backup.id);
   return takeStep(step, context, async (onWaiting) => {
-    // The next machine may be of an older release than this one: that must show before it has a backup.
+    // The launch template may have an older release. Check the next instance before it gets the backup.
     if (!(await hosts.machine(node)).isCurrent) {
       await hosts.renew(node);
       await gate({ what: step.title, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () =>
-        (await hosts.machine(node)).isCurrent ? undefined : 'its former machine ends',
+        (await hosts.machine(node)).isCurrent ? undefined : 'the old instance is terminating',
       );
       await reachMachine(node, context);
     }
@@ -68,12 +74,12 @@ export function giveVolume(node: PlannedNode, backup: Backup | undefined, contex
         backup === undefined
           ? (await hosts.admit(node)) === 'empty'
           : isAt(await hosts.ask(node, 'restore-look'), backup, 'waits');
-      return isThere ? undefined : 'its machine does not have it yet';
+      return isThere ? undefined : 'the new volume is not attached yet';
     });
   });
 }
 
-/** Whether a volume was made of a backup, and is at one of some stages. */
+/** Whether the volume was created from the backup and is at one of the given stages. */
 export function isAt(
   volume: RestoreState,
   backup: Backup | undefined,
@@ -82,7 +88,7 @@ export function isAt(
   return volume.backup === backup?.id && stages.includes(volume.stage);
 }
 
-/** @throws ClusterRefused while the ring has sessions and passwords of a backup; Error when a node does not say. */
+/** @throws ClusterRefused if a full restore is unfinished; Error if a node does not respond. */
 export async function refuseHalfRestored(hosts: Pick<RingHosts, 'ask'>, nodes: readonly PlannedNode[]): Promise<void> {
   const stageOf = (node: PlannedNode) =>
     hosts.ask(node, 'restore-look').then(
@@ -94,6 +100,6 @@ export async function refuseHalfRestored(hosts: Pick<RingHosts, 'ask'>, nodes: r
     );
   if (!(await Promise.all(nodes.map(stageOf))).includes('restore-ring')) return;
   throw new ClusterRefused(
-    'the ring is half restored, and closed to services since it has what was ended after its backup: picl-idp ring restore goes on',
+    'the cluster is half restored and stays closed to services, because it has revoked credentials: run picl-idp ring restore again to finish',
   );
 }

@@ -1,4 +1,7 @@
-/** Puts all nodes back to one set of backups. No node of before ever meets a restored one: it would hand on what is to be undone. */
+/**
+ * Restores all nodes from one backup set. Old and restored nodes never run together, because the old ones would
+ * replicate the changes being undone.
+ */
 
 import { AWAY_DAYS_MAX } from '../../../app/cassandra-node/configuration/volume.ts';
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
@@ -11,15 +14,18 @@ import { type BackupSet, requireEnough } from './backup-sets.ts';
 import { giveVolume, isAt, prepareVolumes, type RestoreState, reachMachine } from './volumes.ts';
 
 export interface RestoreContext extends StepContext {
-  /** Of the ring of before, while some region of it stands. `wasClosed`: another one has its backups already, and cannot be asked. */
+  /**
+   * Locks services out of the old cluster. `wasClosed` means that one region already has its restored volumes and
+   * cannot be queried.
+   */
   readonly close: (how: { readonly wasClosed: boolean }) => Promise<void>;
-  /** Of the restored ring, when all its nodes are there. */
+  /** Reopens the restored cluster once all its nodes are up. */
   readonly open: (plan: RingPlan) => Promise<void>;
 }
 
 /**
- * Goes on after a stop, from what the volumes say.
- * @throws ClusterRefused for nodes that cannot be restored; GateClosed after a timeout.
+ * Resumable: progress is derived from the volumes.
+ * @throws ClusterRefused if a node cannot be restored; GateClosed on a timeout.
  */
 export async function restoreRing(set: Pick<BackupSet, 'at' | 'backups'>, context: RestoreContext): Promise<void> {
   const { plan, hosts, onProgress } = context;
@@ -47,7 +53,7 @@ export async function restoreRing(set: Pick<BackupSet, 'at' | 'backups'>, contex
       step: name,
       title: name,
       state: 'warning',
-      detail: 'it came after the backup: picl-idp ring add brings it in again',
+      detail: 'this node was added after the backup: run picl-idp ring add to add it again',
     });
 }
 
@@ -76,15 +82,15 @@ async function giveVolumes(backups: BackupSet['backups'], context: RestoreContex
   );
   // First, so that the cluster keeps serving if any volume cannot be created.
   await prepareVolumes(lacking, context);
-  // Else a run before has closed it, and nothing of it is left to ask.
+  // Otherwise an earlier run has closed the old cluster, and too few of its nodes remain to query.
   if (!hasStarted && (mayServe || !seen.some(({ volume }) => volume.stage === 'waits')))
     await context.close({ wasClosed: regionsWith(({ stage }) => stage === 'waits').length > 0 });
   await Promise.all(lacking.map(({ node, backup }) => giveVolume(node, backup, context)));
 }
 
 /**
- * Volumes are backed up also while they are empty, are being filled, or their nodes have been down for weeks. Such nodes begin empty.
- * @returns the others that have a backup.
+ * Switches a node to an empty volume if its snapshot was taken while it was empty, streaming, or down for too long.
+ * @returns the nodes whose backups are usable.
  */
 async function keepMembers(
   { at, backups }: Pick<BackupSet, 'at' | 'backups'>,
@@ -102,7 +108,7 @@ async function keepMembers(
   return nodes.filter((node) => !stale.includes(node));
 }
 
-/** The planned nodes that the ring had at the time of its backups. @throws ClusterRefused when it had others. */
+/** Returns the planned nodes that were members at backup time. @throws ClusterRefused if there were other members. */
 async function membersOf(
   restored: readonly PlannedNode[],
   { plan, hosts }: StepContext,
@@ -112,6 +118,6 @@ async function membersOf(
   const strangers = [...members].filter((member) => !plan.nodes.some(({ address }) => address === member));
   if (strangers.length === 0) return plan.nodes.filter(({ address }) => members.has(address));
   throw new ClusterRefused(
-    `the ring of the backup had nodes at ${strangers.join(', ')}: plan them in regions/ as they were, deploy, and run this again`,
+    `the backed-up cluster had nodes at ${strangers.join(', ')}: restore their entries in regions/, deploy, and run this command again`,
   );
 }

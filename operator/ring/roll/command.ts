@@ -1,4 +1,4 @@
-/** `picl-idp ring roll`: says what it will do, asks, and restarts the nodes. */
+/** `picl-idp ring roll`: lists the nodes that need a restart, and restarts them after confirmation. */
 
 import type { RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
@@ -14,10 +14,10 @@ export interface RollOptions extends OperationOptions {
   readonly startedBefore?: number;
 }
 
-/** From the end of a machine until the next one has taken its volume and Cassandra serves. */
+/** Estimated time from terminating an instance until Cassandra serves on its replacement. */
 export const MINUTES_EACH = 5;
 
-/** @throws ClusterRefused when nothing was done; what `rollRing` throws. */
+/** @throws the errors of `runOperation` and `rollRing`. */
 export async function rollAndPrint(
   environment: string | undefined,
   options: RollOptions,
@@ -28,25 +28,25 @@ export async function rollAndPrint(
   let unhealthy: readonly NodeReport[] = [];
   try {
     await runOperation(environment, { ...options, ...terminal }, async ({ plan, hosts, clock }) => {
-      const wish: RollWish = {
+      const selection: RollWish = {
         node,
         startedBefore: options.startedBefore ?? (all || node !== undefined ? clock.now() : undefined),
       };
-      const selected = nodesAskedFor(plan, wish).map(({ name }) => name);
+      const selected = nodesAskedFor(plan, selection).map(({ name }) => name);
       const reports = await surveyRing(hosts, plan.nodes);
       const due = reports.filter(
-        (report) => selected.includes(report.node.name) && whyRestart(report, wish) !== undefined,
+        (report) => selected.includes(report.node.name) && whyRestart(report, selection) !== undefined,
       );
       unhealthy = reports.filter(({ fault }) => fault !== undefined);
       let restarted: readonly string[] | undefined;
       return {
-        announcement: [...announcement(plan, { reports, due, wish })],
+        announcement: [...announcement(plan, { reports, due, selection })],
         ...(due.length === 0 ? { nothingToDo: true, resumeHint: [] } : {}),
         summary: () => ({ dryRun, nodes: restarted ?? due.map((report) => report.node.name) }),
         downNodes: unhealthy.map((report) => report.node),
         onLockProgress: (state, detail) => print({ node: 'the ring', state, detail }),
         run: async (context) => {
-          restarted = await rollRing({ ...context, wish, onProgress: print });
+          restarted = await rollRing({ ...context, selection, onProgress: print });
         },
         outcome: () => `restarted ${restarted?.join(', ') || 'nothing: another run already did'}`,
       };
@@ -57,49 +57,49 @@ export async function rollAndPrint(
   }
 }
 
-/** A quorum of three can spare one. */
+/** The lowest replication factor that keeps a quorum with one replica down. */
 const REPLICAS_TO_SPARE = 3;
 
 interface Announced {
   readonly reports: readonly NodeReport[];
   readonly due: readonly NodeReport[];
-  readonly wish: RollWish;
+  readonly selection: RollWish;
 }
 
-function* announcement(plan: RingPlan, { reports, due, wish }: Announced): Iterable<string> {
+function* announcement(plan: RingPlan, { reports, due, selection }: Announced): Iterable<string> {
   const ring = plan.name;
   if (due.length === 0) {
-    yield `${ring}: no ring node waits for a restart; --all restarts each one all the same`;
+    yield `${ring}: no Cassandra node needs a restart; pass --all to restart them anyway`;
     return;
   }
   const minutes = due.length * MINUTES_EACH;
-  yield `${ring}: ${due.length} of ${reports.length} ring nodes are restarted, one after the other: about ${minutes} minutes on AWS`;
-  for (const report of due) yield `${report.node.name}: ${whyRestart(report, wish)}`;
-  for (const { node, fault } of reports) if (fault !== undefined) yield `NOT WELL: ${node.name}: ${fault}`;
+  yield `${ring}: ${due.length} of ${reports.length} Cassandra nodes will restart, one at a time. Expect about ${minutes} minutes on AWS.`;
+  for (const report of due) yield `${report.node.name}: ${whyRestart(report, selection)}`;
+  for (const { node, fault } of reports) if (fault !== undefined) yield `UNHEALTHY: ${node.name}: ${fault}`;
   const alone = plan.dataCentres.filter(
     ({ name, holds, replicationFactor: replicas }) =>
       holds === 'everything' && replicas < REPLICAS_TO_SPARE && due.some(({ node }) => node.dataCentre === name),
   );
-  if (alone.length === 0) yield 'Clients go on: one replica of three is away at a time.';
+  if (alone.length === 0) yield 'The service stays available: only one of three replicas is down at a time.';
   for (const { name, replicationFactor } of alone) {
-    yield `CLIENTS WAIT in ${name} while a node is away: with ${replicationFactor} replicas of a row none can be spared`;
+    yield `DOWNTIME in ${name} during each restart: a replication factor of ${replicationFactor} leaves no quorum`;
   }
-  if (wish.startedBefore !== undefined && wish.node === undefined) {
-    yield `To go on after a stop: --started-before ${new Date(wish.startedBefore).toISOString()} in place of --all`;
+  if (selection.startedBefore !== undefined && selection.node === undefined) {
+    yield `When resuming, pass --started-before ${new Date(selection.startedBefore).toISOString()} instead of --all.`;
   }
 }
 
 export function rollText({ node, state, detail, seconds }: RollProgress): string {
   switch (state) {
     case 'begun':
-      return `${node}: restarts: ${detail}`;
+      return `${node}: restarting: ${detail}`;
     case 'waiting':
-      return `${node}: waits: ${detail}`;
+      return `${node}: waiting: ${detail}`;
     case 'done':
       return `${node}: back after ${seconds} s`;
     case 'warning':
       return `${node}: WARNING: ${detail}`;
     case 'needs nothing':
-      return `${node}: needs nothing`;
+      return `${node}: no restart needed`;
   }
 }

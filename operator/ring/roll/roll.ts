@@ -1,4 +1,4 @@
-/** Restarts ring nodes one after the other: each is back, seen by all, and has what it missed, before the next one goes. */
+/** Rolling restart. Each node must rejoin, be seen by all peers and receive its hints before the next one stops. */
 
 import { type Clock, ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
 import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
@@ -12,9 +12,9 @@ import { nodesAskedFor, type RollWish, whyRestart } from './renewals.ts';
 export interface RollProgress {
   readonly node: string;
   readonly state: 'begun' | 'waiting' | 'done' | 'needs nothing' | 'warning';
-  /** Why it is restarted, what is waited for, or what the warning is. */
+  /** The reason for the restart or the wait, or the warning text. */
   readonly detail?: string;
-  /** From the end of its machine until the ring was whole again. */
+  /** Time from terminating the instance until all nodes were healthy again. */
   readonly seconds?: number;
 }
 
@@ -22,32 +22,33 @@ export interface RollContext {
   readonly plan: RingPlan;
   readonly hosts: RingHosts;
   readonly clock: Clock;
-  readonly wish: RollWish;
-  /** Undefined while the ring cannot record turns. */
+  readonly selection: RollWish;
+  /** Undefined if the lock table cannot be created. */
   readonly lock: ClusterLock | undefined;
   readonly onProgress: (progress: RollProgress) => void;
 }
 
-/** A busy node may miss a second or two of the others' gossip. Who is away for longer is not well. */
+/** A busy node may miss gossip for a second or two. A longer gap means that it is unhealthy. */
 const SETTLED_MS_MAX = 20_000;
-/** Writes of some minutes, at 1.3 MiB a second from each node. */
+/** Allows for several minutes of hints, replayed at 1.3 MiB/s from each peer. */
 const HINTS_MS_MAX = 60 * 60_000;
-/** Each node looks every ten seconds for whom it has hints, and closes the file that it writes before it sends it. */
+/** Cassandra dispatches hints every ten seconds, and must close the current hint file before sending it. */
 const HINTS_SEEN_MS = 21_000;
 
 /**
- * @returns names of the nodes that were restarted.
- * @throws ClusterRefused when another node is not well; GateClosed when one does not come back. It can be run again, and goes on.
+ * Safe to rerun after a failure or an interruption.
+ * @returns the names of the restarted nodes.
+ * @throws ClusterRefused if another node is unhealthy; GateClosed if a node does not rejoin.
  */
 export async function rollRing(context: RollContext): Promise<readonly string[]> {
-  const { plan, hosts, wish, lock, onProgress } = context;
+  const { plan, hosts, selection, lock, onProgress } = context;
   await awaitLeft(context);
   const restarted: string[] = [];
-  for (const node of nodesAskedFor(plan, wish)) {
+  for (const node of nodesAskedFor(plan, selection)) {
     const reports = await settled(context, node);
     const own = reports.find((report) => report.node.name === node.name);
-    const why = own && whyRestart(own, wish);
-    // Nobody knows what a node needs that does not answer.
+    const why = own && whyRestart(own, selection);
+    // An unresponsive node cannot report whether it has pending changes.
     if (own !== undefined && own.overview === undefined && why === undefined) throw notWell([own]);
     if (own === undefined || why === undefined) {
       onProgress({ node: node.name, state: 'needs nothing' });
@@ -56,7 +57,7 @@ export async function rollRing(context: RollContext): Promise<readonly string[]>
     onProgress({ node: node.name, state: 'begun', detail: why });
     await lock?.record(`roll:restarting:${node.name}`);
     const begunAt = context.clock.now();
-    // Without a machine it only needs one.
+    // If the node has no instance, starting one is enough.
     await (own.machine === undefined ? hosts.raise(node) : hosts.renew(node));
     await back(context, { node, formerId: own.machine?.id });
     const seconds = Math.round((context.clock.now() - begunAt) / 1000);
@@ -68,20 +69,20 @@ export async function rollRing(context: RollContext): Promise<readonly string[]>
   return restarted;
 }
 
-/** Waits for the node that a run before had restarted when it was stopped. */
+/** Waits for the node that an interrupted run was restarting. */
 async function awaitLeft(context: RollContext): Promise<void> {
-  const { plan, lock, wish } = context;
+  const { plan, lock, selection } = context;
   const node = plan.nodes.find(({ name }) => wasInterruptedAt(lock, `roll:restarting:${name}`));
-  // Whoever names that node wants it restarted, not awaited.
-  if (node === undefined || node.name === wish.node) return;
+  // If the operator named that node explicitly, restart it instead of waiting.
+  if (node === undefined || node.name === selection.node) return;
   await back(context, { node });
   await caughtUp(context, node);
 }
 
 /**
- * Waits until every node but one is well, for some seconds only.
- * @returns what was seen of all.
- * @throws ClusterRefused that names those that are not.
+ * Waits briefly until all nodes other than `except` are healthy.
+ * @returns reports for all nodes.
+ * @throws ClusterRefused naming the unhealthy nodes.
  */
 async function settled({ plan, hosts, clock }: RollContext, except: PlannedNode): Promise<readonly NodeReport[]> {
   const until = clock.now() + SETTLED_MS_MAX;
@@ -94,45 +95,45 @@ async function settled({ plan, hosts, clock }: RollContext, except: PlannedNode)
   }
 }
 
-/** @param away nodes at fault. */
+/** Builds the error that lists the unhealthy nodes. */
 export function notWell(away: readonly NodeReport[], cause?: Error): ClusterRefused {
   const faults = away.map(({ node, fault }) => `${node.name}: ${fault}`);
   return new ClusterRefused(
-    `no node is restarted while another one is not well: ${faults.join('; ')}; mend that, then run this again`,
+    `cannot restart a node while another is unhealthy: ${faults.join('; ')}; fix it, then run this command again`,
     { cause },
   );
 }
 
-/** @param formerId the machine that must be gone. */
+/** Waits until the node has rejoined. @param formerId the instance that must have terminated. */
 async function back(
   { plan, hosts, clock, onProgress }: RollContext,
   { node, formerId }: { readonly node: PlannedNode; readonly formerId?: string | undefined },
 ): Promise<void> {
   const onWaiting = (detail: string) => onProgress({ node: node.name, state: 'waiting', detail });
-  await gate({ what: `${node.name} back in the ring`, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
+  await gate({ what: `${node.name} back in the cluster`, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
     const { id } = await hosts.machine(node);
-    if (id === formerId) return `its former machine ${id} ends`;
-    // Asked alone at first: all others are asked only when it may be back.
+    if (id === formerId) return `the old instance ${id} is terminating`;
+    // Poll only this node until it is NORMAL, and only then survey the cluster.
     const { operationMode } = await statusAtStart(hosts, node);
     if (operationMode !== 'NORMAL') return `it is ${operationMode}`;
     return faultsOf(hosts, plan.nodes);
   });
 }
 
-/** Waits until the others have sent a node what it missed. */
+/** Waits until all peers have delivered their hints to the node. */
 async function caughtUp({ plan, hosts, clock, onProgress }: RollContext, node: PlannedNode): Promise<void> {
   const onWaiting = (detail: string) => onProgress({ node: node.name, state: 'waiting', detail });
   const seenAt = clock.now() + HINTS_SEEN_MS;
-  await gate({ what: `writes that ${node.name} missed`, msMax: HINTS_MS_MAX, clock, onWaiting }, async () => {
+  await gate({ what: `hints for ${node.name}`, msMax: HINTS_MS_MAX, clock, onWaiting }, async () => {
     const reports = await surveyRing(hosts, plan.nodes);
     const hostId = reports.find((report) => report.node.name === node.name)?.overview?.status?.hostId ?? '';
     const holding = reports.filter(({ overview }) => mayHold(overview, { hostId, isSeen: clock.now() >= seenAt }));
     if (holding.length === 0) return undefined;
-    return `${holding.map((report) => report.node.name).join(', ')} may hold writes for it`;
+    return `${holding.map((report) => report.node.name).join(', ')} may still have hints for it`;
   });
 }
 
-/** A file that is still written is not counted among those for a node, but is on the disk. */
+/** An open hint file is not listed as pending for a node, but it does count toward the bytes on disk. */
 function mayHold(
   overview: NodeReport['overview'],
   { hostId, isSeen }: { readonly hostId: string; readonly isSeen: boolean },

@@ -1,4 +1,4 @@
-/** `picl-idp ring status`: one page on a ring, also while some of its nodes are down. */
+/** `picl-idp ring status`: reports on every Cassandra node, including nodes that are down. */
 
 import { explain } from '../../../app/operator/explain.ts';
 import { EXIT_FAULT, EXIT_OK, type Output } from '../../../app/operator/options.ts';
@@ -14,7 +14,7 @@ export interface StatusOptions {
   readonly ring?: string;
 }
 
-/** @returns the exit code: whether a node needs something. @throws ClusterRefused, WrongAccount */
+/** @returns the exit code, which is nonzero if a node needs attention. @throws ClusterRefused, WrongAccount */
 export async function printStatus(
   environment: string | undefined,
   { json, ring }: StatusOptions,
@@ -38,12 +38,12 @@ export async function printStatus(
   }
 }
 
-/** A page without backups is better than none. */
+/** A failure to list backups must not prevent the rest of the report. */
 async function backupsOf({ readBackups }: RingTarget, output: Output): Promise<Backups> {
   try {
     return await readBackups();
   } catch (error) {
-    output.error(`backups are not known: ${explain(error)}`);
+    output.error(`cannot list backups: ${explain(error)}`);
     return new Map();
   }
 }

@@ -1,4 +1,4 @@
-/** What a ring's nodes need of an operator, and by which command they get it. */
+/** Finds the node problems that need an operator, each with the command or runbook entry that fixes it. */
 
 import { REPAIR_DAYS_MAX } from '../../../app/cassandra-node/repair/records.ts';
 import { missedWritesOf } from '../repair/missed-writes.ts';
@@ -10,20 +10,20 @@ export interface Need {
   readonly remedy: string;
 }
 
-/** From here on a volume is to be made larger: compactions need room, and growing takes a day. */
+/** Grow a volume above this usage: compaction needs free space, and resizing takes a day. */
 const GROW_AT_PERCENT = 70;
-/** Renewing takes minutes. It has to be somebody's lock, though, and holidays are short of people. */
+/** Renewal takes only minutes, but the warning period must allow for holidays. */
 const CERTIFICATE_DAYS_MIN = 60;
 /** Backups are daily, and one may take some hours. */
 export const BACKUP_HOURS_MAX = 36;
 const HOUR_MS = 3_600_000;
 
 export interface ReportedNode extends NodeReport {
-  /** When the newest backup of its volume was made, in ms; null for none. @default it is not backed up */
+  /** Time of the latest backup in ms, or null if there is none. Undefined for a node that is not backed up. */
   readonly backupAt?: number | null | undefined;
 }
 
-/** @param named how commands name the ring: `prod`, or `--ring FILE`. */
+/** @param named the arguments that select the cluster: `prod`, or `--ring FILE`. */
 export function needsOf(
   reports: readonly ReportedNode[],
   { named, now }: { readonly named: string; readonly now: number },
@@ -43,22 +43,22 @@ type MakeNeed = (what: string, remedy: string) => Need;
 function* ownNeeds({ machine, overview, fault }: ReportedNode, named: string, need: MakeNeed): Iterable<Need> {
   if (fault !== undefined) {
     const remedy =
-      machine === undefined ? `npx picl-idp cluster init ${named} raises its machine` : article('A ring node is down');
-    yield need(`is not well: ${fault}`, remedy);
+      machine === undefined ? `npx picl-idp cluster init ${named} starts its instance` : article('A ring node is down');
+    yield need(`is unhealthy: ${fault}`, remedy);
   }
   const { waitsForRestart, volumeUsedPercent, certificateDays, repairs } = overview ?? {};
   const waits = waitsForRestart?.length ?? 0;
-  if (machine?.isCurrent === false) yield need('waits for a newer launch template', `npx picl-idp ring roll ${named}`);
+  if (machine?.isCurrent === false) yield need('has an outdated launch template', `npx picl-idp ring roll ${named}`);
   else if (waits > 0)
     yield need(
-      `waits for a restart, with ${waits} ${waits === 1 ? 'setting' : 'settings'}`,
+      `needs a restart for ${waits} ${waits === 1 ? 'setting' : 'settings'}`,
       `npx picl-idp ring roll ${named}`,
     );
   if ((volumeUsedPercent ?? 0) > GROW_AT_PERCENT) {
     yield need(`has used ${volumeUsedPercent} % of its volume`, article('A ring volume fills up'));
   }
   if ((certificateDays ?? CERTIFICATE_DAYS_MIN) < CERTIFICATE_DAYS_MIN) {
-    yield need(`has a certificate that ends in ${certificateDays} days`, `npx picl-idp keys renew ${named}`);
+    yield need(`has a certificate that expires in ${certificateDays} days`, `npx picl-idp keys renew ${named}`);
   }
   if ((repairs?.days ?? 0) > REPAIR_DAYS_MAX) {
     yield need(`was not repaired for ${repairs?.days} days`, `npx picl-idp ring repair ${named}`);
@@ -75,13 +75,15 @@ function missedWrites(
 ): readonly Need[] {
   const most = missedWritesOf(report, all);
   if (most === 0) return [];
-  return [need(`has missed ${most} writes for good`, `npx picl-idp ring repair ${named} --node ${report.node.name}`)];
+  return [
+    need(`missed ${most} writes that have no hints`, `npx picl-idp ring repair ${named} --node ${report.node.name}`),
+  ];
 }
 
 function backupNeeds({ backupAt }: ReportedNode, now: number, need: MakeNeed): readonly Need[] {
   if (backupAt === undefined) return [];
   const hours = backupAt === null ? undefined : Math.floor((now - backupAt) / HOUR_MS);
   if (hours !== undefined && hours <= BACKUP_HOURS_MAX) return [];
-  const what = hours === undefined ? 'has no backup' : `has no backup of the last ${hours} hours`;
+  const what = hours === undefined ? 'has no backup' : `has had no backup for ${hours} hours`;
   return [need(what, article('No backup was made for a day'))];
 }

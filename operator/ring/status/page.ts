@@ -1,4 +1,4 @@
-/** The page of `picl-idp ring status`: a line for each node, then what they need. */
+/** Formats the output of `picl-idp ring status`: a table of nodes, followed by their problems. */
 
 import type { RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
 import { tableLines } from '../table-lines.ts';
@@ -19,7 +19,7 @@ const HEADINGS = [
   'rack',
   'state',
   'Cassandra',
-  'up for',
+  'uptime',
   'disk',
   'hints',
   'repaired',
@@ -30,12 +30,12 @@ const NOT_KNOWN = '?';
 
 export function* statusPage({ name, nodes }: RingPlan, { reports, needs, now }: PageParts): Iterable<string> {
   const well = reports.filter(({ fault }) => fault === undefined).length;
-  yield `${name}: ${well} of ${nodes.length} ring nodes are well`;
+  yield `${name}: ${well} of ${nodes.length} Cassandra nodes are healthy`;
   yield* tableLines(
     HEADINGS,
     reports.map((report) => cells(report, now)),
   );
-  if (needs.length === 0) yield 'No node needs anything.';
+  if (needs.length === 0) yield 'No node needs attention.';
   for (const { node, what, remedy } of needs) yield `${node} ${what}: ${remedy}`;
 }
 
@@ -49,7 +49,7 @@ function cells({ node, overview, fault, backupAt }: ReportedNode, now: number): 
     repairs,
   } = overview ?? {};
   return [
-    ...[node.name, node.dataCentre, node.rack, fault === undefined ? 'well' : 'NOT WELL'],
+    ...[node.name, node.dataCentre, node.rack, fault === undefined ? 'healthy' : 'UNHEALTHY'],
     status?.releaseVersion ?? NOT_KNOWN,
     known(startedAt, (at) => duration(now - at)),
     known(used, (percent) => `${percent} %`),
@@ -64,7 +64,7 @@ function known<Value>(value: Value | null | undefined, text: (value: Value) => s
   return value === null || value === undefined ? NOT_KNOWN : text(value);
 }
 
-/** For example `5 h`, or from two days on `12 days`. */
+/** Formats as hours (`5 h`) below two days, and otherwise as days (`12 days`). */
 function duration(ms: number): string {
   const hours = Math.max(0, Math.floor(ms / HOUR_MS));
   return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} days`;

@@ -1,11 +1,13 @@
-/** `picl-idp ring upgrade`: says the steps and where the way back ends, asks, and takes them. */
+/**
+ * `picl-idp ring upgrade`: explains the steps and rollback limits of a major upgrade, and runs it after confirmation.
+ */
 
 import { type OperationOptions, runOperation, type Terminal } from '../operation.ts';
 import { MINUTES_EACH } from '../roll/command.ts';
 import { surveyRing } from '../survey.ts';
 import { upgradeRing } from './upgrade.ts';
 
-/** @throws ClusterRefused when nothing was done; what `upgradeRing` throws. */
+/** @throws the errors of `runOperation` and `upgradeRing`. */
 export function upgradeAndPrint(
   environment: string | undefined,
   options: OperationOptions,
@@ -23,21 +25,21 @@ export function upgradeAndPrint(
     const downNodes = reports.filter(({ fault }) => fault !== undefined).map(({ node }) => node);
     return {
       announcement: [
-        `${plan.name}: ${due} of ${nodes.length} ring nodes get a newer machine: about ${due * MINUTES_EACH} minutes on AWS, and two more for each GiB of a node`,
+        `${plan.name}: ${due} of ${nodes.length} Cassandra nodes will get a new instance. Expect about ${due * MINUTES_EACH} minutes on AWS, plus two per GiB on a node.`,
         ...nodes.map(
           ({ name, version, waits }) =>
-            `${name}: ${version ?? 'does not answer'}${waits ? ', a newer launch template waits' : ''}`,
+            `${name}: ${version ?? 'not responding'}${waits ? ', the launch template changed' : ''}`,
         ),
-        'The ring is repaired, the nodes restart one by one, and then each rewrites its files. Clients go on.',
-        'While major versions are mixed nothing is repaired, replaced, added, removed or migrated: end it within a week.',
-        'THE WAY BACK ENDS for a node when it starts on a new major version. While one alone has: its former image, and ring replace --new-volume.',
-        'After that: the former images, and ring restore, which loses all that was written since the backup.',
-        ...(backups.size === 0 ? ['THIS RING HAS NO BACKUPS.'] : []),
+        'Steps: repair, rolling restart, SSTable upgrade. The service stays available.',
+        'Repair, replace, add, remove and migrate are unavailable while major versions are mixed. Finish within a week.',
+        'A NODE CANNOT BE DOWNGRADED once it starts on a new major version. To roll back a single node, deploy its previous image and run ring replace --new-volume.',
+        'To roll back more nodes, deploy the previous images and run ring restore, which loses all writes since the backup.',
+        ...(backups.size === 0 ? ['THIS CLUSTER HAS NO BACKUPS.'] : []),
       ],
       summary: () => ({ dryRun: options.dryRun, nodes }),
       downNodes,
       run: (context) => upgradeRing(context, backups),
-      outcome: () => 'all nodes and their files have one major version',
+      outcome: () => 'all nodes and SSTables are on the same major version',
     };
   });
 }

@@ -1,4 +1,4 @@
-/** Brings a ring to the version of Cassandra that its newest images have. */
+/** Upgrades the cluster to the Cassandra version of its deployed images. */
 
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import { servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
@@ -16,8 +16,8 @@ import { takeStep } from '../steps.ts';
 import { surveyRing } from '../survey.ts';
 
 /**
- * Goes on after a stop: machines say whether they are the newest, and files which version wrote them.
- * @throws ClusterRefused without fresh backups, while a node is not well, and when the images have two major versions.
+ * Resumable: progress is derived from the instances' launch templates and the SSTable versions.
+ * @throws ClusterRefused if backups are stale, a node is unhealthy, or the images have different major versions.
  */
 export async function upgradeRing(context: OperationContext, backups: Backups): Promise<void> {
   const { plan, hosts, clock, lock } = context;
@@ -25,15 +25,15 @@ export async function upgradeRing(context: OperationContext, backups: Backups): 
   const serving = reports.filter(({ node }) => servingRegions(plan).includes(node.dataCentre));
   const isMixed = (some: typeof reports) =>
     majorsOf(some.flatMap(({ overview }) => overview?.status?.releaseVersion ?? [])).length > 1;
-  // Once a node that serves has the new version, the only way is on.
+  // Once a serving node runs the new version, the upgrade has to continue, so skip the preconditions.
   if (!isMixed(serving) && reports.some(({ machine }) => machine?.isCurrent === false)) {
     requireBackups(backups, clock.now());
-    await requireWell(plan.nodes, context, 'each node is away for a while');
-    // Nothing is repaired while versions are mixed: from now on that may last for a week.
+    await requireWell(plan.nodes, context, 'the upgrade restarts all nodes');
+    // Repairs cannot run while versions are mixed. Repairing now leaves a week to finish.
     if (!isMixed(reports)) await repairAll(context);
   }
   await takeStep(STEPS.rollingRestart, context, async (onWaiting) => {
-    await rollRing({ ...context, wish: {}, onProgress: (progress) => onWaiting(rollText(progress)) });
+    await rollRing({ ...context, selection: {}, onProgress: (progress) => onWaiting(rollText(progress)) });
   });
   await requireOneMajor(hosts, plan.nodes);
   await lock?.record('upgrade:sstables');
@@ -45,6 +45,6 @@ function requireBackups(backups: Backups, now: number): void {
   const without = [...backups].filter(([, own]) => !own.some(isFresh)).map(([name]) => name);
   if (without.length === 0) return;
   throw new ClusterRefused(
-    `the way back is a backup, and there is none of ${without.join(', ')} from the last ${BACKUP_HOURS_MAX} hours: docs/runbook.md, No backup was made for a day`,
+    `a rollback needs backups, and there is none of ${without.join(', ')} from the last ${BACKUP_HOURS_MAX} hours: docs/runbook.md, No backup was made for a day`,
   );
 }

@@ -9,10 +9,10 @@ import { AWAY_MS, PLAN, simulateRing } from './simulated-ring.ts';
 
 type Simulated = ReturnType<typeof simulateRing>;
 
-async function roll({ hosts, clock }: Simulated, wish: RollWish = {}, lock?: ClusterLock) {
+async function roll({ hosts, clock }: Simulated, selection: RollWish = {}, lock?: ClusterLock) {
   const progress: RollProgress[] = [];
   const onProgress = (one: RollProgress) => progress.push(one);
-  const restarted = await rollRing({ plan: PLAN, hosts, clock, wish, lock, onProgress });
+  const restarted = await rollRing({ plan: PLAN, hosts, clock, selection, lock, onProgress });
   return { restarted, progress };
 }
 
@@ -54,7 +54,7 @@ test('all of them go rack by rack, one at a time, and each has what it missed be
 
 test('a run that was stopped goes on with those that started before the first one', async () => {
   const ring = simulateRing();
-  const wish = { startedBefore: ring.clock.now() };
+  const selection = { startedBefore: ring.clock.now() };
   const { renew } = ring.hosts;
   const hosts = {
     ...ring.hosts,
@@ -63,9 +63,9 @@ test('a run that was stopped goes on with those that started before the first on
       if (ring.renewed.length === 2) throw new Error('the run ends here');
     },
   };
-  await expect(roll({ ...ring, hosts }, wish)).rejects.toThrow('the run ends here');
+  await expect(roll({ ...ring, hosts }, selection)).rejects.toThrow('the run ends here');
   const lock = turnAfter('roll:restarting:ring-1');
-  expect((await roll(ring, wish, lock)).restarted).toEqual(['ring-3', 'ring-2', 'ring-4']);
+  expect((await roll(ring, selection, lock)).restarted).toEqual(['ring-3', 'ring-2', 'ring-4']);
   expect(lock.begun.slice(0, 2)).toEqual(['roll:restarting:ring-3', '']);
   expect(ring.awayMax()).toBe(1);
 });
@@ -82,8 +82,8 @@ test('nothing is restarted while another node is away', async () => {
 test('the one that is away may be restarted itself', async () => {
   const ring = simulateRing();
   ring.stateOf({ name: 'ring-3' }).awayUntil = Number.POSITIVE_INFINITY;
-  const wish = { node: 'ring-3', startedBefore: ring.clock.now() };
-  expect((await roll(ring, wish, turnAfter('roll:restarting:ring-3'))).restarted).toEqual(['ring-3']);
+  const selection = { node: 'ring-3', startedBefore: ring.clock.now() };
+  expect((await roll(ring, selection, turnAfter('roll:restarting:ring-3'))).restarted).toEqual(['ring-3']);
 });
 
 test('nodes of an older release, which tell their status alone, are restarted all the same', async () => {
@@ -114,8 +114,8 @@ test('a node without a machine only needs one', async () => {
     },
   };
   let raised = 0;
-  const wish = { node: 'ring-4', startedBefore: ring.clock.now() };
-  expect((await roll({ ...ring, hosts }, wish)).restarted).toEqual(['ring-4']);
+  const selection = { node: 'ring-4', startedBefore: ring.clock.now() };
+  expect((await roll({ ...ring, hosts }, selection)).restarted).toEqual(['ring-4']);
   expect({ raised, renewed: ring.renewed }).toEqual({ raised: 1, renewed: [] });
 });
 
@@ -123,7 +123,7 @@ test('a node that does not say what it needs is not passed over', async () => {
   const ring = simulateRing();
   const hosts = { ...ring.hosts, machine: () => Promise.reject(new Error('Rate exceeded')) };
   const plan = { ...PLAN, nodes: PLAN.nodes.slice(0, 1) };
-  const context = { plan, hosts, clock: ring.clock, wish: {}, lock: undefined, onProgress: () => undefined };
+  const context = { plan, hosts, clock: ring.clock, selection: {}, lock: undefined, onProgress: () => undefined };
   await expect(rollRing(context)).rejects.toThrow('ring-1: Rate exceeded');
 });
 

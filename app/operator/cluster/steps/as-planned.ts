@@ -1,4 +1,7 @@
-/** Checks that an existing ring is as planned: `init` never changes names of data centres and racks, nor the replication of data. */
+/**
+ * `cluster init` steps that verify an existing cluster against the plan. Init never changes data centers, racks or the
+ * replication of data.
+ */
 
 import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
@@ -16,16 +19,16 @@ import { KEYSPACES, type Replication, type RingPlan, replicationOf, systemReplic
 import type { RingSession } from '../ring-session.ts';
 import type { Step, StepParts } from './step.ts';
 
-/** Cassandra makes its first superuser some time after the first node serves. */
+/** Cassandra creates its default superuser some time after the first node is up. */
 const LOGIN_MS_MAX = 180_000;
 
-/** The remedy when a keyspace's replicas differ from the plan. */
+/** The suggested fix when a keyspace's replication differs from the plan. */
 export const KEPT_REPLICAS =
-  'init does not change the replicas of a ring that has data: picl-idp ring add brings planned ones, or plan those that it has';
+  'init does not change the replication of a cluster that has data: run picl-idp ring add, or configure the actual replication';
 
 type Parts = Pick<StepParts, 'plan' | 'sessions' | 'clock'>;
 
-/** Before any node is raised: a ring with data must not get nodes that its replication does not know. */
+/** Runs before any node starts, so that a cluster with data gains no nodes that its replication does not cover. */
 export function replicationUnchangedStep({ plan, sessions }: Parts): Step {
   return {
     name: 'replication as planned, if the ring is there',
@@ -41,14 +44,14 @@ export function replicationUnchangedStep({ plan, sessions }: Parts): Step {
   };
 }
 
-/** All nodes are up: somebody can log in, the nodes stand where they are planned, and all have one schema. */
+/** Once all nodes are up, waits until a login works, node locations match the plan and the schema is in agreement. */
 export function asPlannedStep({ plan, sessions, clock }: Parts): Step {
   const nodes = plan.nodes.map(({ address }) => address);
   const look = async () => {
     const session = await sessions.asSuperuser();
     await refuseOtherLocations(session, plan);
     const [tokenless] = await nodesWithoutTokens(session);
-    if (tokenless !== undefined) throw new Error(`the ring gives no rows to its node at ${tokenless}`);
+    if (tokenless !== undefined) throw new Error(`the node at ${tokenless} owns no tokens`);
     await refuseOtherReplication(session, plan);
     await awaitAgreement(session, { nodes, ...clock, waitMsMax: 0 });
     return undefined;
@@ -56,7 +59,7 @@ export function asPlannedStep({ plan, sessions, clock }: Parts): Step {
   return {
     name: 'data centres and racks as planned, one schema',
     isDone: () => isOpen(look),
-    run: (onWaiting) => gate({ what: 'a ring as planned', msMax: LOGIN_MS_MAX, clock, onWaiting }, look),
+    run: (onWaiting) => gate({ what: 'verify the cluster topology', msMax: LOGIN_MS_MAX, clock, onWaiting }, look),
   };
 }
 
@@ -70,7 +73,10 @@ async function refuseOtherReplication(session: RingSession, plan: RingPlan): Pro
   await refuseOther(session, 'system_auth', systemReplication(plan));
 }
 
-/** Whether init leaves a keyspace's replicas as they are, planned or not: more of them would answer before they have the rows. */
+/**
+ * Whether init must leave a keyspace's replication unchanged, because new replicas would serve reads before they have
+ * data.
+ */
 export function keepsReplicas(keyspace: string, found: KeyspaceReplication | undefined): boolean {
   const hasRows = keyspace === 'system_auth' || KEYSPACES.some((name) => name === keyspace);
   return hasRows && found !== undefined && found.strategy !== 'simple';
@@ -80,6 +86,6 @@ async function refuseOther(session: RingSession, keyspace: string, wanted: Repli
   const found = await readReplication(session, keyspace);
   if (!keepsReplicas(keyspace, found) || isReplicated(found, wanted)) return;
   throw new ClusterRefused(
-    `keyspace ${keyspace} ${describeReplication(found)}, planned is ${replicationText(wanted)}: ${KEPT_REPLICAS}`,
+    `keyspace ${keyspace} ${describeReplication(found)}, expected ${replicationText(wanted)}: ${KEPT_REPLICAS}`,
   );
 }

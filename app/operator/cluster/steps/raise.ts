@@ -1,14 +1,17 @@
-/** Raising the ring's nodes, one after the other: each is in the ring, and seen up by all before it, before the next one begins. */
+/**
+ * `cluster init` steps that start the nodes. Each group must have joined, and be seen as up by the earlier nodes,
+ * before the next starts.
+ */
 
 import { explain } from '../../explain.ts';
 import { ClusterRefused, gate } from '../gate.ts';
 import { KEYSPACES, type PlannedNode, raiseOrder } from '../ring-plan.ts';
 import type { Step, StepParts } from './step.ts';
 
-/** A machine that boots, takes its volume and starts Cassandra needs minutes; one that streams from others some more. */
+/** Booting, attaching the volume and starting Cassandra take minutes, and streaming takes longer. */
 const RAISE_MS_MAX = 20 * 60_000;
 
-/** A step for each group of nodes that is raised at once. */
+/** Returns one step for each group of nodes that start together. */
 export function raiseSteps(parts: Pick<StepParts, 'plan' | 'hosts' | 'clock'>, atOnce: number): readonly Step[] {
   const groups = raiseOrder(parts.plan, atOnce);
   return groups.map((group, index) => raiseStep(group, { ...parts, raised: groups.slice(0, index + 1).flat() }));
@@ -35,7 +38,7 @@ function raiseStep(
       const isNew = await isNewRing(group, { plan, hosts });
       await Promise.all(group.map((node) => hosts.raise(node)));
       const admitted = new Set<PlannedNode>();
-      await gate({ what: `${names} in the ring`, msMax: RAISE_MS_MAX, clock, onWaiting }, async () => {
+      await gate({ what: `${names} in the cluster`, msMax: RAISE_MS_MAX, clock, onWaiting }, async () => {
         const waiting = group.filter((node) => !admitted.has(node));
         await Promise.all(
           waiting.map(async (node) => {
@@ -49,7 +52,10 @@ function raiseStep(
   };
 }
 
-/** Lets a node start whose volume is empty, in a new ring only. @throws Error that says why it cannot be asked yet; ClusterRefused */
+/**
+ * Admits a node with an empty volume, but only to a new cluster. @throws Error if the node does not respond yet;
+ * ClusterRefused
+ */
 async function admit(
   node: PlannedNode,
   { isNew, hosts }: { readonly isNew: boolean; readonly hosts: StepParts['hosts'] },
@@ -58,17 +64,19 @@ async function admit(
     throw new Error(`${node.name}: ${explain(cause)}`, { cause });
   });
   if (state === 'restored')
-    throw new ClusterRefused(`the volume of ${node.name} was made of a backup: picl-idp ring restore lets it start`);
+    throw new ClusterRefused(
+      `the volume of ${node.name} was created from a backup: run picl-idp ring restore to start it`,
+    );
   if (state !== 'empty') return;
   throw new ClusterRefused(
-    `the ring has rows, and the volume of ${node.name} has none: picl-idp ring replace has it take them from the others`,
+    `the cluster has data, but the volume of ${node.name} is empty: run picl-idp ring replace to stream data to it`,
   );
 }
 
 /**
- * Whether the ring has no rows yet, so that a node may begin with an empty volume. In one that has accounts, a node that joined like this would
- * answer for those that it never got.
- * @throws ClusterRefused when a ring with accounts never had one of the group.
+ * Whether the cluster has no data yet. Only then may a node join with an empty volume, because otherwise it would
+ * report existing accounts as missing.
+ * @throws ClusterRefused if the cluster has data and a node of the group was never a member.
  */
 async function isNewRing(
   group: readonly PlannedNode[],
@@ -80,18 +88,18 @@ async function isNewRing(
   if (newcomers.length === 0) {
     if (serving.length > 0) return false;
     if (statuses.some((status) => status !== undefined)) return true;
-    // No node can say what the ring has. It had rows before when others' volumes have some.
+    // No node responds, so check whether any other volume has data.
     const others = plan.nodes.filter((node) => !group.includes(node));
     const volumes = await Promise.all(others.map((node) => hosts.admit(node).catch(() => undefined)));
     return !volumes.includes('has-rows');
   }
   const names = newcomers.map(({ name, address }) => `${name} at ${address}`);
   throw new ClusterRefused(
-    `the ring has accounts, and never had ${names.join(', ')}: a node that joins it empty would answer for rows that it never got; picl-idp ring add has it take its rows first`,
+    `the cluster has accounts and does not include ${names.join(', ')}: an empty node would serve reads without data; run picl-idp ring add, which streams the data first`,
   );
 }
 
-/** Why a node is not in the ring yet, or does not see all nodes raised before it. */
+/** Returns why a node has not joined or does not see the earlier nodes, or undefined if it is ready. */
 async function faultOf(
   { name }: PlannedNode,
   { hosts, raised }: { hosts: StepParts['hosts']; raised: readonly PlannedNode[] },

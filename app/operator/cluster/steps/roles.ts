@@ -1,4 +1,4 @@
-/** Who may log in to the ring, and what each may do there. */
+/** `cluster init` steps that create the Cassandra roles and set their permissions. */
 
 import type { RingLogins, RingRole, ServiceRole } from '../logins.ts';
 import { KEYSPACES } from '../ring-plan.ts';
@@ -6,7 +6,7 @@ import type { RingSession } from '../ring-session.ts';
 import { DEFAULT_SUPERUSER } from '../sessions.ts';
 import type { Step, StepParts } from './step.ts';
 
-/** All that services may do, in both keyspaces. Nobody but operators changes a schema. */
+/** Each service's permissions on both keyspaces. Only the operator can change the schema. */
 const RIGHTS: Readonly<Record<ServiceRole, readonly string[]>> = {
   dbwriter: ['MODIFY', 'SELECT'],
   webhead: ['SELECT'],
@@ -16,7 +16,7 @@ export const SERVICE_ROLES = Object.keys(RIGHTS) as readonly ServiceRole[];
 
 type Parts = Pick<StepParts, 'sessions' | 'logins'>;
 
-/** The operator's role, which may do everything; made by the default superuser, whose place it takes. */
+/** Creates the operator role, a superuser that replaces Cassandra's default one. */
 export function operatorStep({ sessions, logins }: Parts): Step {
   const { operator } = logins;
   return {
@@ -29,7 +29,7 @@ export function operatorStep({ sessions, logins }: Parts): Step {
   };
 }
 
-/** Removes Cassandra's default superuser: its password is public, and its logins fail while a region is away. */
+/** Drops the default superuser. Its password is public, and its logins fail while a region is down. */
 export function defaultSuperuserStep({ sessions }: Parts): Step {
   return {
     name: 'default superuser gone',
@@ -38,7 +38,7 @@ export function defaultSuperuserStep({ sessions }: Parts): Step {
   };
 }
 
-/** A service's role, with the password of its secret. */
+/** Creates or updates a service's role with the password from its secret. */
 export function serviceRoleStep(role: ServiceRole, { sessions, logins }: Parts): Step {
   const login = logins[role];
   return {
@@ -51,7 +51,7 @@ export function serviceRoleStep(role: ServiceRole, { sessions, logins }: Parts):
   };
 }
 
-/** Gives each service's role exactly the rights that it needs. */
+/** Grants each service role its required permissions, and revokes all others. */
 export function rightsStep({ sessions, logins }: Parts): Step {
   const differences = async () => {
     const session = await sessions.asOperator();
@@ -74,7 +74,7 @@ export function rightsStep({ sessions, logins }: Parts): Step {
   };
 }
 
-/** Closes the ring to services, until `rightsStep` opens it again. */
+/** Locks services out of the cluster until `rightsStep` runs again. */
 export async function revokeRights(session: Pick<RingSession, 'change'>, logins: RingLogins): Promise<void> {
   for (const role of SERVICE_ROLES)
     for (const keyspace of KEYSPACES)
@@ -93,7 +93,7 @@ interface RightsDifference {
   readonly excess: readonly Right[];
 }
 
-/** The rights that a service's role lacks, and those that it should not have. */
+/** Returns a service role's missing and excess permissions. */
 export async function rightsDifference(
   session: Pick<RingSession, 'read'>,
   { role, name }: { role: ServiceRole; name: string },
@@ -108,13 +108,16 @@ export async function rightsDifference(
   return { name, missing: wanted.filter(lacks(found)), excess: found.filter(lacks(wanted)) };
 }
 
-/** `<keyspace picl>` as a statement names it: `KEYSPACE picl`. */
+/** Converts `<keyspace picl>` to the CQL form `KEYSPACE picl`. */
 function resourceClause(resource: string): string {
   const [, words = resource] = /^<(.+)>$/.exec(resource) ?? [];
   return words.replace(/^[a-z]+/, (kind) => kind.toUpperCase());
 }
 
-/** Names of roles that are not planned, sorted. Any may have all rights: as a superuser, by grants, or by another role. */
+/**
+ * Returns the sorted names of unplanned roles. Any of them could have full access, as a superuser or through direct or
+ * inherited grants.
+ */
 export async function otherRoles(session: Pick<RingSession, 'read'>, logins: RingLogins): Promise<readonly string[]> {
   const known = [DEFAULT_SUPERUSER, ...Object.values(logins).map(({ username }) => username)];
   const rows = await session.read('SELECT role FROM system_auth.roles');
@@ -122,9 +125,9 @@ export async function otherRoles(session: Pick<RingSession, 'read'>, logins: Rin
   return roles.filter((role) => !known.includes(role)).sort();
 }
 
-/** What to do about a role that is not planned. */
+/** Returns the suggested fix for an unplanned role. */
 export function otherRoleRemedy(role: string): string {
-  return `unless it is meant, by picl-idp ring cql: DROP ROLE "${role}"`;
+  return `if it is not intended, run in picl-idp ring cql: DROP ROLE "${role}"`;
 }
 
 interface RoleState {
@@ -138,7 +141,7 @@ export async function roleStateOf(session: Pick<RingSession, 'read'>, name: stri
   return { isSuperuser: row['is_superuser'] === true };
 }
 
-/** One statement: Cassandra refuses to set a password twice within seconds. */
+/** Uses a single statement, because Cassandra rejects two password changes within a few seconds. */
 async function setRole(
   session: RingSession,
   { logins, role }: { logins: StepParts['logins']; role: RingRole },
@@ -147,7 +150,7 @@ async function setRole(
   const [found] = await session.read('SELECT is_superuser FROM system_auth.roles WHERE role = ?', [username]);
   const verb = found === undefined ? 'CREATE ROLE IF NOT EXISTS' : 'ALTER ROLE';
   const isSuperuser = role === 'operator';
-  // Cassandra refuses a role that says of itself what it is already.
+  // Cassandra does not let a role set its own superuser status, even to the current value.
   const standing = found?.['is_superuser'] === isSuperuser ? '' : ` AND SUPERUSER = ${isSuperuser}`;
   const options = `PASSWORD = '${password}' AND LOGIN = true${standing}`;
   await session.change(`${verb} ${username} WITH ${options}`);

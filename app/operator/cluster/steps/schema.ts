@@ -1,4 +1,4 @@
-/** Our keyspaces, and the schema in them. */
+/** `cluster init` steps that create the application keyspaces and run the migrations. */
 
 import { type MigrationProgress, migrateRing, pendingSteps } from '../../../storage/cassandra/migrate.ts';
 import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
@@ -9,7 +9,7 @@ import type { Step, StepParts } from './step.ts';
 
 type Parts = Pick<StepParts, 'plan' | 'sessions' | 'clock' | 'runner'>;
 
-/** Creates the missing keyspaces. An earlier step refused those whose replication is not as planned. */
+/** Creates the missing keyspaces. An earlier step has verified the replication of existing ones. */
 export function keyspacesStep({ plan, sessions, clock }: Parts): Step {
   const nodes = plan.nodes.map(({ address }) => address);
   const lacking = async (session: RingSession) => {
@@ -43,16 +43,16 @@ export function migrationsStep({ plan, sessions, clock, runner }: Parts): Step {
   };
 }
 
-/** Progress as people read it. */
+/** Formats migration progress for display. */
 export function migrationText({ step, state, runner }: MigrationProgress): string {
   switch (state) {
     case 'running':
-      return `${step} runs`;
+      return `${step} is running`;
     case 'ran':
       return `${step} ran`;
     case 'waiting':
-      return `${step} is run by ${runner}: waiting for its end`;
+      return `waiting for ${runner} to finish ${step}`;
     case 'taken-over':
-      return `${step} was begun by ${runner}, which gives no sign of life: taken over`;
+      return `took over ${step} from ${runner}, whose heartbeat stopped`;
   }
 }

@@ -1,4 +1,4 @@
-/** What a step of `cluster init` is, and what it works with. */
+/** Types shared by the steps of `cluster init`. */
 
 import type { Clock } from '../gate.ts';
 import type { RingLogins } from '../logins.ts';
@@ -16,11 +16,11 @@ export interface StepParts {
   readonly runner: string;
 }
 
-/** A step can be stopped at any moment and run again: it reads from the ring itself what is done. */
+/** A step can be interrupted and rerun, because it reads its progress from the cluster. */
 export interface Step {
   readonly name: string;
-  /** Asks the ring. @throws ClusterRefused when the ring is in a state that the step cannot start from. */
+  /** @throws ClusterRefused if the cluster does not meet the step's preconditions. */
   isDone(): Promise<boolean>;
-  /** @param onWaiting is called with what the step waits for. */
+  /** @param onWaiting receives the reason for waiting. */
   run(onWaiting: (reason: string) => void): Promise<void>;
 }

@@ -1,4 +1,7 @@
-/** Replicates Cassandra's own keyspaces to every data centre: with logins in one alone, a region cut off from it refuses everyone. */
+/**
+ * `cluster init` steps that replicate the system keyspaces to every data center, so that logins work during a network
+ * partition.
+ */
 
 import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { ClusterRefused } from '../gate.ts';
@@ -14,11 +17,12 @@ export const SYSTEM_KEYSPACES = [LOGINS, ...OTHERS];
 type Parts = Pick<StepParts, 'plan' | 'sessions' | 'clock'>;
 
 /**
- * Replicates the logins, and never loses the one that does it. A new ring has each login on one node. Were it replicated everywhere at
- * once, a majority of replicas would have none, and any role might fail to log in until a repair, which nobody could start by CQL.
- * So the replicas are doubled around the ring, up to every node, and after each time every row is read from all of them, by which
- * Cassandra gives it to those that lack it: then any majority has one that knows. It can be stopped between any two statements, and two
- * machines may do it at once.
+ * Raises the replication of system_auth without locking out the current login.
+ *
+ * A new cluster has one replica of each role. After a jump to full replication, a quorum could miss the role, and
+ * logins would fail until a repair, which CQL cannot start. This step instead doubles the replication factor until it
+ * covers every node, and reads all rows at ALL in between to trigger read repair. Every quorum therefore includes a
+ * replica with the data. The step is safe to interrupt and to run concurrently.
  */
 export function loginsReplicatedStep({ plan, sessions, clock }: Parts): Step {
   const wanted = systemReplication(plan);
@@ -33,7 +37,8 @@ export function loginsReplicatedStep({ plan, sessions, clock }: Parts): Step {
         await readEverywhere(session);
         await awaitAgreement(session, { nodes, ...clock });
         const found = await readReplication(session, LOGINS);
-        // Another run changed the replication meanwhile: it must not be undone, and its new replicas have not been read yet.
+        // A concurrent run changed the replication. Start over, so as not to undo it or skip the read repair of its new
+        // replicas.
         if (describeReplication(found) !== before) continue;
         if (isReplicated(found, wanted)) return;
         if (found?.strategy !== 'simple') throw new ClusterRefused(`keyspace ${LOGINS} ${describeReplication(found)}`);
@@ -49,7 +54,7 @@ export function loginsReplicatedStep({ plan, sessions, clock }: Parts): Step {
   };
 }
 
-/** A new ring has nothing in these two that would be lost. */
+/** Changes the other system keyspaces directly, because they hold nothing of value in a new cluster. */
 export function othersReplicatedStep({ plan, sessions, clock }: Parts): Step {
   const wanted = systemReplication(plan);
   const nodes = plan.nodes.map(({ address }) => address);
@@ -73,7 +78,7 @@ export function othersReplicatedStep({ plan, sessions, clock }: Parts): Step {
   };
 }
 
-/** The last step: gives each node the roles, passwords and rights that it missed. */
+/** The last step: repairs any roles, passwords and permissions that a node missed. */
 export function loginsEverywhereStep({ sessions }: Parts): Step {
   return {
     name: 'logins on every ring node',
@@ -85,7 +90,7 @@ export function loginsEverywhereStep({ sessions }: Parts): Step {
   };
 }
 
-/** Reads all logins and rights, some dozens of rows, from every replica: Cassandra then writes to each replica what it lacks. */
+/** Reads the few dozen rows of system_auth at ALL, so that read repair updates every replica. */
 async function readEverywhere(session: RingSession): Promise<void> {
   const tables = await session.read('SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?', [LOGINS]);
   for (const { table_name: table } of tables) {
