@@ -1,4 +1,4 @@
-/** Finds the account of an address, in any spelling of the address. */
+/** Looks up an account by email address, whichever spelling of the address is given. */
 
 import { normalizeEmail } from '../accounts/email-address.ts';
 import { StoreUnavailable } from './errors.ts';
@@ -7,8 +7,9 @@ import type { AccountReader, Requester } from './ports.ts';
 import type { AccountRecord } from './records.ts';
 
 /**
- * The account of an address. Accounts that were claimed under another spelling keep their key, so other keys are tried only where the address has
- * other spellings. Where both have an account, each spelling leads to its own; but an account that was never verified hides no verified one.
+ * Finds the account for an email address. Accounts keep the key that they were created with, so legacy keys are tried
+ * too if the address has several spellings. If two keys have an account, each spelling resolves to its own account,
+ * except that a verified account takes precedence over an unverified one.
  */
 export async function accountOfAddress(
   reader: Pick<AccountReader, 'accountByEmail'>,
@@ -24,8 +25,8 @@ export async function accountOfAddress(
       unverified ??= found;
     } catch (error) {
       if (!(error instanceof StoreUnavailable)) throw error;
-      // If the absence under one key cannot be confirmed now, the owner may still have the account under another key. When the store is down
-      // altogether, only the first key is waited for.
+      // A miss under one key could not be confirmed, but the account may exist under the next key. Stop at the second
+      // failure, so that an outage does not cost one timeout per key.
       if (unavailable !== undefined) break;
       unavailable = error;
     }
@@ -34,15 +35,17 @@ export async function accountOfAddress(
   return unverified;
 }
 
-/** An older key may be the key of another domain. The account under it counts only if its mail goes to this address. */
+/**
+ * A legacy key can collide with the key of another domain, so check that the account really belongs to this address.
+ */
 function ifOfAddress(account: AccountRecord | undefined, { key, email }: { key: string; email: string }) {
   if (account === undefined) return undefined;
   return [key, account.email].map(normalizeEmail).includes(normalizeEmail(email)) ? account : undefined;
 }
 
 /**
- * The account of a sign-up's address, as far as this region knows: the claim of the new account is decided in all regions.
- * They are asked first only where the address has other spellings, each with a claim of its own.
+ * Finds an existing account before a sign-up. A local read is enough, because a global LWT creates the new account. A
+ * miss is confirmed globally only if the address has other spellings, since each spelling has a separate claim.
  */
 export function accountBeforeSignUp(
   reader: Pick<AccountReader, 'accountByEmail'>,

@@ -1,4 +1,7 @@
-/** The store's operations on users of services and on storage nodes: token servers use those that read, dbwriters all. */
+/**
+ * Storage ports for storage nodes and the assignment of users to them. Token servers use the reader; dbwriters use the
+ * full store.
+ */
 
 import type { KnownUser, UserClaims } from '../assignments/decide-user.ts';
 import type { Requester } from './ports.ts';
@@ -6,57 +9,65 @@ import type { Requester } from './ports.ts';
 export interface ServiceUser {
   /** For example `sync-1.5`. */
   readonly service: string;
-  /** The address that the issuer certifies: for an account of ours, its uid at the host of the accounts service. */
+  /**
+   * The address that the issuer certifies. For our own accounts, this is `UID@HOST` with the host of the accounts
+   * service.
+   */
   readonly email: string;
 }
 
-/** A user's node, and the uid there. */
+/** A user's storage node and uid on that node. */
 export interface Assignment extends KnownUser {
-  /** The user's number on the node: never another user's, not even after the store was restored from a backup. */
+  /** The user's numeric id on the node. It is never reused, even after the store is restored from a backup. */
   readonly uid: number;
   /** The node's address; only valid if `hasNode`. */
   readonly node: string;
-  /** Changes with every write: a write succeeds only if the user still has the version that the caller read. */
+  /**
+   * Version for optimistic locking. Every write changes it, and succeeds only if the caller read the current version.
+   */
   readonly version: string;
 }
 
 export interface FoundUser {
-  /** Pattern for endpoints from a node and a uid; undefined for an unknown service. */
+  /** URL template that builds an endpoint from a node and a uid; undefined for an unknown service. */
   readonly pattern: string | undefined;
   readonly user: Assignment | undefined;
 }
 
 /** Every method may throw StoreUnavailable. */
 export interface AssignmentReader {
-  /** Reads this region's store only, which may be outdated: that is enough to let a user in, and for refusals that `decideUser` calls final. */
+  /**
+   * Reads only the local region, so the result may be stale. That is enough to admit a user, and for rejections that
+   * `decideUser` treats as final.
+   */
   findUser(user: ServiceUser): Promise<FoundUser>;
   ping(): Promise<void>;
   close(): Promise<void>;
 }
 
 export interface NodeRecord {
-  /** Its address, for example `https://node1.example.org`. */
+  /** The node's URL, for example `https://node1.example.org`. */
   readonly node: string;
   /** Number of users that may be assigned to the node. */
   readonly capacity: number;
   /** Users assigned to the node. Users who have left do not count, even while the node still has their data. */
   readonly load: number;
-  /** Takes no new users. */
+  /** A closed node accepts no new users. */
   readonly closed: boolean;
-  /** Cannot be reached, so that nothing is purged from it either. It takes no new users. */
+  /** The node is unreachable: it accepts no new users, and purges skip it. */
   readonly down: boolean;
-  /** Users who were given the node up to this time get another one: ms since the epoch, 0 for never. */
+  /** Users who were assigned to the node up to this time are reassigned. Epoch ms; 0 if the node was never revoked. */
   readonly revokedAt: number;
 }
 
-/** Data that a user left on a node, and that nobody needs any more. */
+/** Obsolete data that a user left on a storage node, waiting to be purged. */
 export interface LeftData extends UserClaims {
   readonly email: string;
   readonly uid: number;
   /** Undefined once the node is removed. */
   readonly node: string | undefined;
   readonly isNodeDown: boolean;
-  /** Position in the list, from which the next call continues. */
+  /** Pagination cursor; pass it as `after` to continue. */
   readonly cursor: string;
 }
 
@@ -65,15 +76,15 @@ export interface UserRename {
   readonly to: string;
 }
 
-/** Each step is atomic, unless it says otherwise. When callers race with the same view of one user, at most one of them succeeds. */
+/** Operations are atomic unless noted. If callers race with the same version of a user, at most one succeeds. */
 export interface AssignmentStore extends AssignmentReader {
-  /** The user by the data of all regions. */
+  /** Reads the user with global consistency. */
   confirmedUser(user: ServiceUser, requester: Requester): Promise<FoundUser>;
-  /** Raises generation and time of the keys, if the user has not changed since `seen`. */
+  /** Increases `generation` and `keysChangedAt`, if the user has not changed since `seen`. */
   raiseUser(user: ServiceUser, options: { seen: Assignment; claims: UserClaims }): Promise<'raised' | 'moved'>;
   /**
-   * Gives the user a new uid, if the user has not changed since `seen`: on `node` if given, else on the user's current node, else on the
-   * one with the smallest part of its capacity in use. Users of a revoked node occupy their slot there until then.
+   * Gives the user a new uid, if the user has not changed since `seen`. The node is `node` if given, else the user's
+   * current node, else the least utilized one. Users of a revoked node keep their slot on it until they are reassigned.
    */
   assignUser(
     user: ServiceUser,
@@ -84,11 +95,11 @@ export interface AssignmentStore extends AssignmentReader {
     | { readonly outcome: 'no-capacity' }
     | { readonly outcome: 'unknown-node' }
   >;
-  /** Ends all of a user's credentials, of every service and for good. */
+  /** Permanently revokes a user's credentials for all services. */
   retireUser(email: string): Promise<'retired' | 'unknown-user'>;
-  /** Ends a user's credentials below a generation, at every service. */
+  /** Revokes a user's credentials that are older than `generation`, for all services. */
   endOlderCredentials(email: string, options: { generation: number }): Promise<void>;
-  /** Takes the user off its node: the next sign-in assigns another one. */
+  /** Removes the user's node assignment. The next sign-in creates a new one. */
   unassignUser(user: ServiceUser): Promise<'unassigned' | 'unknown-user'>;
 
   nodesOf(service: string): Promise<readonly NodeRecord[]>;
@@ -96,20 +107,23 @@ export interface AssignmentStore extends AssignmentReader {
     service: string,
     options: { node: string; capacity: number },
   ): Promise<'added' | 'known-node' | 'unknown-service'>;
-  /** Changes the given members. */
+  /** Updates only the given fields. */
   updateNode(
     service: string,
     options: { node: string } & Partial<Pick<NodeRecord, 'capacity' | 'closed' | 'down' | 'revokedAt'>>,
   ): Promise<'updated' | 'unknown-node'>;
-  /** Removes the node. Its users are given others when they next sign in. */
+  /** Removes the node. Its users are reassigned at their next sign-in. */
   removeNode(service: string, node: string): Promise<'removed' | 'unknown-node'>;
-  /** Takes up to `usersMax` users off a node. `next`: where to continue; undefined when that was all. */
+  /**
+   * Unassigns up to `usersMax` users from a node. `next` is the cursor of the next page, or undefined after the last
+   * page.
+   */
   unassignNode(
     service: string,
     options: { node: string; after?: string | undefined; usersMax: number },
   ): Promise<{ readonly unassigned: number; readonly next: string | undefined }>;
 
-  /** Data of users who left a node before a time, oldest first. */
+  /** Lists the data of users who left a node before `leftBefore`, oldest first. */
   leftData(
     service: string,
     options: { leftBefore: number; after?: string | undefined; rowsMax: number },
@@ -117,22 +131,27 @@ export interface AssignmentStore extends AssignmentReader {
   /** Removes the entries of purged data. */
   forgetData(service: string, data: Pick<LeftData, 'uid' | 'cursor'>): Promise<void>;
   /**
-   * Corrects the load of all nodes, which a dbwriter that dies may leave too high. For a single `node`, the load also includes users who left
-   * and whose data are still there, which operators must know before they remove it.
+   * Recomputes the load of all nodes, which a dbwriter crash can leave too high. If `node` is given, its load also
+   * counts former users whose data is not yet purged, because operators need to know that before they remove the node.
    */
   recountNodes(counted: { readonly service: string; readonly node?: string | undefined }): Promise<void>;
 
-  /** The addresses of all users, at once: only for a store on one host. Users who have no data on any node may be missing. */
+  /**
+   * Lists the addresses of all users without paging, so use it only on a single-host store. Users without data on any
+   * node may be missing.
+   */
   usersOf(service: string): Promise<readonly string[]>;
   /**
-   * Gives users other addresses, in this order, with their uids and the data that they left. An unknown user is skipped. Atomic in a SQL store; on
-   * Cassandra an interruption leaves each user listed under one of the two addresses. Must not race with other changes of these users there.
-   * @throws when another user has a new address
+   * Changes users' addresses in the given order, keeping their uids and unpurged data. Skips unknown users. Atomic on
+   * SQL. On Cassandra, an interruption leaves each user under one of the two addresses, and the call must not race with
+   * other changes to these users.
+   * @throws if a new address already belongs to another user.
    */
   renameUsers(service: string, renames: readonly UserRename[]): Promise<void>;
   /**
-   * Says that the data of all users of a node, those who left included, are on another node under the same uids. Users of a revoked node still get
-   * new uids. Loads must be recounted afterwards. On Cassandra an interrupted call is completed by repeating it.
+   * Records that the data of a node's current and former users has moved to another node, under the same uids. Users of
+   * a revoked node still get new uids. Recount the loads afterwards. On Cassandra, repeat an interrupted call to
+   * complete it.
    */
   moveNodeUsers(service: string, nodes: { from: string; to: string }): Promise<'moved' | 'unknown-node'>;
 }

@@ -1,13 +1,16 @@
-/** Ends a user's credentials at services when the account is deleted or gets a new password. */
+/** Revokes a user's service credentials when the account is deleted or its password changes. */
 
 import { keptUser, thunderbirdUser } from '../assignments/account-users.ts';
 import type { AssignmentStore } from './assignment-ports.ts';
 import type { AccountEvent } from './records.ts';
 
-/** The steps that end a user's credentials, by the user's address. */
+/** The store operations that revoke credentials, keyed by the user's address. */
 export type CredentialSteps = Pick<AssignmentStore, 'retireUser' | 'endOlderCredentials'>;
 
-/** The same steps for all users of an account, by the address of its Firefox user. */
+/**
+ * Extends the operations to all service users of an account (Firefox, Thunderbird and retained data sets), given the
+ * Firefox user's address.
+ */
 export function ofWholeAccount(steps: CredentialSteps): CredentialSteps {
   const retireWithKeptData = async (user: string) => {
     let number = 1;
@@ -26,7 +29,7 @@ export function ofWholeAccount(steps: CredentialSteps): CredentialSteps {
   };
 }
 
-/** Ends the credentials that an event concerns: all of a deleted account, or those older than a new password. */
+/** Applies an account event. A deletion revokes all credentials, and a new password revokes the older ones. */
 export async function endCredentials(
   steps: CredentialSteps,
   { kind, uid, details }: AccountEvent,

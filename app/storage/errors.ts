@@ -1,13 +1,13 @@
-/** The failures of a store, on which callers can only wait. */
+/** The error that stores throw when callers can only retry later. */
 
 /**
- * The store cannot answer now: it is missing, full, locked, or has no quorum. Nothing of a refused write was stored,
- * unless `outcomeUnknown` says that it may have been.
+ * The store is missing, full, locked, or has no quorum. The failed write was not applied, unless `outcomeUnknown` is
+ * set, in which case it may have been.
  */
 export class StoreUnavailable extends Error {
   override readonly name = 'StoreUnavailable';
   readonly outcomeUnknown: boolean;
-  /** The part of the reason that anybody may read. */
+  /** A reason that is safe to show to unauthenticated clients. */
   readonly publicReason: string | undefined;
   constructor(
     message: string,

@@ -1,4 +1,4 @@
-/** A store that is opened when it is first needed, and tried again until that succeeds: services start without it. */
+/** Opens a store on first use and retries after failures, so that services can start while their store is down. */
 
 import { withTimeout } from '../platform/bounded-calls.ts';
 import { createLogPace, type Log } from '../platform/log.ts';
@@ -13,15 +13,18 @@ interface Pinged {
   ping(): Promise<unknown>;
 }
 
-/** After a failed attempt, requests do not try again for this long. */
+/** Initial backoff after a failed attempt. */
 const RETRY_MS = 250;
-/** The reason is logged at most this often, and not for each refused call. */
+/** Minimum interval between log entries for failed attempts. */
 const LOG_EVERY_MS = 60_000;
 /** How long a call waits for a store that is being opened. */
 const WAIT_MS_MAX = 2000;
-/** Such waits at the start. The driver waits for each Cassandra node that is down, and a replacement worker must listen within 30 s. */
+/**
+ * Number of those waits at startup. The driver waits for each Cassandra node that is down, but a replacement worker
+ * must listen within 30 s.
+ */
 const FIRST_WAITS_MAX = 12;
-/** How often a service that began without its store looks for it, though nobody asks. */
+/** Interval of the background retries after a failed start. */
 const LOOK_EVERY_MS = 5000;
 const OPENING = 'the store is being opened';
 const CLOSED = 'the store is closed';
@@ -29,13 +32,13 @@ const CLOSED = 'the store is closed';
 interface LazyStoreOptions {
   readonly now: () => number;
   readonly log: Log;
-  /** Each failed attempt doubles the pause before the next one, up to this: for stores that are costly to open. @default 250 */
+  /** Cap on the exponential backoff. Raise it for stores that are expensive to open. @default 250 */
   readonly retryMsMax?: number;
 }
 
 /**
- * Stands for a store that may be unavailable at first. Every method opens it if necessary; while it cannot be opened, every
- * method throws StoreUnavailable, and the reason is logged.
+ * Creates a proxy whose methods open the store on demand. While opening fails, they throw StoreUnavailable and the
+ * cause is logged.
  */
 export function createLazyStore<Store extends Closable>(
   open: () => Promise<Store>,
@@ -116,7 +119,7 @@ function refusalOfPing(store: Pinged): Promise<string | undefined> {
   );
 }
 
-/** The error for callers. The full reason is logged once; callers get only the part that anybody may read. */
+/** Creates the error for callers, with only the public reason. The full cause is logged separately. */
 function refusalOf(error: unknown): StoreUnavailable {
   const publicReason = error instanceof StoreUnavailable ? error.publicReason : undefined;
   return new StoreUnavailable('the store cannot be opened', { publicReason });

@@ -1,4 +1,4 @@
-/** Whether a token from the store is still valid: one rule for every service and every store. */
+/** Decides whether a stored token is still valid. All services and stores share these rules. */
 
 import { compareGeneration } from '../accounts/generation.ts';
 import { isSessionIdle, isTokenExpired } from '../accounts/lifetimes.ts';
@@ -10,7 +10,10 @@ export interface LiveToken<Token> {
   readonly account: AccountRecord;
 }
 
-/** The session and its account; undefined when it was destroyed or idle too long, or its account is deleted or has a newer generation. */
+/**
+ * Returns the session and its account. Returns undefined if the session is revoked or idle for too long, or if the
+ * account is deleted or has a newer generation.
+ */
 export function liveSession(
   found: TokenWithAccount<SessionRecord> | undefined,
   options: { now: number; idleMsMax: number },
@@ -18,7 +21,7 @@ export function liveSession(
   return found?.token.clientId === null ? liveCredential(found, options) : undefined;
 }
 
-/** The refresh token and its account; undefined in the same cases, and for a session. */
+/** Like {@link liveSession}, but accepts only refresh tokens. */
 export function liveRefreshToken(
   found: TokenWithAccount<SessionRecord> | undefined,
   options: { now: number; idleMsMax: number },
@@ -27,7 +30,7 @@ export function liveRefreshToken(
   return live !== undefined && isRefreshToken(live.token) ? { ...live, token: live.token } : undefined;
 }
 
-/** A refresh token of Sync, with which its client may act as a device of the account. */
+/** Accepts only refresh tokens with a Sync scope, which lets their client act as a device of the account. */
 export function liveDeviceToken(
   found: TokenWithAccount<SessionRecord> | undefined,
   options: { now: number; idleMsMax: number },
@@ -36,7 +39,7 @@ export function liveDeviceToken(
   return live?.token.scope.split(' ').some((scope) => SYNC_SCOPES.includes(scope)) === true ? live : undefined;
 }
 
-/** A session or a refresh token. */
+/** Accepts both sessions and refresh tokens. */
 export function liveCredential(
   found: TokenWithAccount<SessionRecord> | undefined,
   options: { now: number; idleMsMax: number },
@@ -51,7 +54,10 @@ function isRefreshToken(token: SessionRecord): token is RefreshTokenRecord {
   return token.clientId !== null && token.scope !== null;
 }
 
-/** The token and its account; undefined when it was used, replaced or has expired, or its account is deleted or has a newer generation. */
+/**
+ * Returns the token and its account. Returns undefined if the token is used, replaced or expired, or if the account is
+ * deleted or has a newer generation.
+ */
 export function liveOneTimeToken(
   found: TokenWithAccount<OneTimeTokenRecord> | undefined,
   { now }: { now: number },

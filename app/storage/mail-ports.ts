@@ -1,48 +1,51 @@
-/** The store's part of the mail queue: mails that have not been sent yet. Each region has its own. */
+/** Storage ports for the outgoing email queue. Each region has a separate queue. */
 
 import type { Hex } from '../accounts/hex.ts';
 
-/** The entry of a mail in the queue. */
+/** Identifies a queued email. */
 export interface MailEntry {
   /** 16 random bytes. */
   readonly id: Hex;
   readonly uid: Hex;
-  /** The kind of mail: of each kind only an account's newest waits. At most 24 characters. */
+  /** The kind of email, at most 24 characters. Only the newest email of each account and kind stays queued. */
   readonly kind: string;
-  /** ms */
+  /** When the email was queued, in epoch ms. */
   readonly takenAt: number;
 }
 
 export interface QueuedMail extends MailEntry {
-  /** The mail's content, sealed with a dbwriter's keyring. */
+  /** The content, encrypted with the dbwriter's keyring. */
   readonly sealed: string;
 }
 
-/** The kind that confirms a sign-up: no account is lost if such a mail is dropped. */
+/** The sign-up confirmation email. It is dropped first, because that cannot cost a user an existing account. */
 export const CONFIRMATION = 'verify-email';
 
 export interface MailReader {
-  /** When sending the newest mail of a kind last failed, in ms; undefined: it was sent, or not tried yet, or there is none. */
+  /**
+   * Returns when the newest email of a kind last failed to send, in ms. Undefined if it was sent, has not been tried,
+   * or does not exist.
+   */
   mailFailedAt(mail: Pick<MailEntry, 'uid' | 'kind'>): Promise<number | undefined>;
 }
 
 export interface MailStore {
   /**
-   * Puts a mail into the queue, and replaces the account's older one of its kind. From a full queue the oldest confirmation of a
-   * sign-up is dropped; if none waits, the new mail itself is.
-   * @param waitingMax mails that may wait; a store that cannot count them all counts those that this process queued within a minute
-   * @returns the dropped mail, if there is one: it has failed, unless a try that has begun still sends it
+   * Queues an email, replacing the account's older one of the same kind. If the queue is full, drops the oldest sign-up
+   * confirmation, or else the new email.
+   * @param waitingMax the queue limit. A store that cannot count the whole queue applies it per process and minute.
+   * @returns the dropped email, if any. It counts as failed, unless an attempt in progress still delivers it.
    */
   addMail(mail: QueuedMail, options: { waitingMax: number }): Promise<MailEntry | undefined>;
-  /** Mails that were queued in a minute (counted since the epoch) and still wait, by their ids, starting after `after`. */
+  /** Lists the pending emails queued in the given epoch minute, ordered by id and starting after `after`. */
   waitingMails(minute: number, options: { after: Hex; limit: number }): Promise<readonly QueuedMail[]>;
-  /** Records that sending a mail failed, unless a newer one has replaced it. `isLast`: it is not tried again. */
+  /** Records a failed attempt, unless a newer email has replaced this one. With `isLast`, the email is not retried. */
   failMail(mail: QueuedMail, options: { failedAt: number; isLast: boolean }): Promise<void>;
-  /** Removes a mail that was sent or is obsolete. Idempotent; a newer one that has replaced it stays. */
+  /** Removes a sent or obsolete email. Idempotent, and does not affect a newer email that replaced it. */
   endMail(mail: QueuedMail): Promise<void>;
 }
 
-/** The minute in which a mail was queued. */
+/** Returns the epoch minute in which an email was queued. */
 export function minuteOf({ takenAt }: Pick<MailEntry, 'takenAt'>): number {
   return Math.floor(takenAt / 60_000);
 }

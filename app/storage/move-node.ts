@@ -1,20 +1,20 @@
-/** Gives a storage node its new address, with its users and settings. It can be run again after any interruption. */
+/** Moves a storage node's users and settings to its new URL. Safe to rerun after an interruption. */
 
 import { SYNC_SERVICE } from '../assignments/services.ts';
 import type { AssignmentStore, NodeRecord } from './assignment-ports.ts';
 
 interface NodeMove {
   readonly to: string;
-  /** All addresses that the node has had, the one that was in use last at the end. */
+  /** All previous URLs of the node, most recently used last. */
   readonly addresses: readonly string[];
-  /** @default - the capacity stays */
+  /** @default - unchanged */
   readonly capacityOf?: (before: NodeRecord) => number;
 }
 
 /**
- * Earlier releases added a node for each address: those are merged, and the settings of the one that was in use last apply. No token server may run
- * meanwhile.
- * @returns the nodes that the store had for these addresses, the one whose settings apply at the end
+ * Earlier releases added one node per URL. This merges them and keeps the settings of the most recently used. No token
+ * server may be running.
+ * @returns the stored nodes for these URLs, with the one whose settings apply last.
  * @throws StoreUnavailable
  */
 export async function moveNode(store: AssignmentStore, move: NodeMove): Promise<readonly NodeRecord[]> {

@@ -1,8 +1,8 @@
 /**
- * Gives the users of an accounts service its new host. It is derived from the stored users alone, so it can be run again after any interruption.
- *
- * Earlier releases started a new, empty data set for each host. The sets of one user are encrypted with different bulk keys and cannot be merged:
- * one stays in use, and the others are kept under addresses of their own.
+ * Renames the users of an accounts service to its new host. It uses only stored state, so it is safe to rerun after an
+ * interruption.
+ * Earlier releases started an empty data set for each host. A user's sets have different bulk keys and cannot be
+ * merged, so one stays active and the others are retained under separate addresses.
  */
 
 import { type AccountUser, keptUser, parseAccountUser } from '../assignments/account-users.ts';
@@ -16,7 +16,10 @@ const REQUESTER = { clientAddress: 'move' };
 
 export interface DataActivity {
   readonly hasRecords: boolean;
-  /** When a device last stored data of the user, in any unit; 0 where there is only what each client writes when it signs in. */
+  /**
+   * When a device last wrote the user's data, in any unit; 0 if there are only the records that clients write at
+   * sign-in.
+   */
   readonly writtenAt: number;
 }
 
@@ -24,7 +27,7 @@ interface MoveOptions {
   readonly store: AssignmentStore & Pick<AccountReader, 'accountByUid'>;
   /** The host that the accounts service has now. */
   readonly host: string;
-  /** Hosts of other issuers. Users at every other host are taken for those of this accounts service. */
+  /** Hosts of other issuers. Users at any other host are assumed to belong to this accounts service. */
   readonly foreignHosts: readonly string[];
   /** Undefined for a node whose data cannot be read from here. */
   readonly activityOf: (user: Pick<Assignment, 'uid' | 'node'>) => DataActivity | undefined;
@@ -33,7 +36,7 @@ interface MoveOptions {
 export interface MovedUsers {
   readonly formerHosts: readonly string[];
   readonly renamed: number;
-  /** All data sets that are kept beside the one in use, also from earlier moves. */
+  /** All retained inactive data sets, including those from earlier moves. */
   readonly kept: readonly KeptData[];
 }
 

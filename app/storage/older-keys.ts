@@ -1,15 +1,17 @@
-/** Other keys under which an account may be stored that was claimed before addresses had a normal form. */
+/** Computes the legacy keys of accounts that were created before email addresses were normalized. */
 
 import { domainToUnicode } from 'node:url';
 import { normalizeEmail } from '../accounts/email-address.ts';
 
 /**
- * The key was the address in lower case: as typed, with the domain in ASCII or not, with letters composed or not.
- * @returns the likeliest first; none for an address with only one spelling, as nearly all are.
+ * A legacy key is the lowercased address as typed, so its domain may be Unicode or Punycode, and its letters composed
+ * or decomposed.
+ * @returns the candidates, most likely first. Empty for the usual address that has only one spelling.
  */
 export function olderKeys(email: string): readonly string[] {
   const normal = normalizeEmail(email);
-  // Earlier releases converted the domain after lowering its case, which gives another domain where a word ends with Σ.
+  // Earlier releases lowercased the domain before converting it to ASCII, which yields a different domain if a word
+  // ends with Σ.
   const lowered = normalizeEmail(email.toLowerCase());
   const ofOtherDomain = lowered === normal ? [] : [lowered, ...spellingsOf(email.toLowerCase())];
   return [...spellingsOf(email), ...ofOtherDomain].filter((key) => key !== normal);

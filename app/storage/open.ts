@@ -1,4 +1,4 @@
-/** Opens the store that a role's settings name. */
+/** Opens the store that a role's settings select. */
 
 import type { Log } from '../platform/log.ts';
 import type { AssignmentReader, AssignmentStore } from './assignment-ports.ts';
@@ -16,17 +16,17 @@ import { createSqlReader } from './sql/reader.ts';
 import type { Database } from './sql/schema.ts';
 import { createSqlStore } from './sql/store.ts';
 
-/** Longest pauses between attempts. Looking for a file costs nothing, but ring nodes hash the password of each login. */
+/** Maximum backoff between attempts. Opening a file is cheap, but Cassandra hashes the password on every login. */
 const RETRY_MS_MAX = { sqlite: 250, cassandra: 5000 } as const;
 
 interface OpenReaderOptions {
   readonly settings: StoreSettings;
   readonly now: () => number;
-  /** Called with the reason why the store cannot be opened. */
+  /** Logs why the store cannot be opened. */
   readonly log: Log;
 }
 
-/** A reader, for services that never write. It is returned at once, and answers as soon as its store does. */
+/** Opens an account reader for read-only services. Returns immediately and connects lazily. */
 export function openReader({ settings, now, log }: OpenReaderOptions): AccountReader {
   const open = async () => {
     switch (settings.STORE) {
@@ -39,7 +39,7 @@ export function openReader({ settings, now, log }: OpenReaderOptions): AccountRe
   return createLazyStore(open, { now, log, retryMsMax: RETRY_MS_MAX[settings.STORE] });
 }
 
-/** A reader of services' users, for token servers; like {@link openReader}. */
+/** Opens an assignment reader for token servers, like {@link openReader}. */
 export function openAssignmentReader({ settings, now, log }: OpenReaderOptions): AssignmentReader {
   const open = async () => {
     switch (settings.STORE) {
@@ -54,17 +54,17 @@ export function openAssignmentReader({ settings, now, log }: OpenReaderOptions):
 
 interface OpenStoreOptions extends OpenReaderOptions {
   readonly region: string;
-  /** Services know an account of ours as its uid at this host. */
+  /** The host in `UID@HOST`, the address by which services know our accounts. */
   readonly accountsHost: string;
-  /** Migrates the schema to this release first; otherwise an older schema is an error, as it always is with a ring. */
+  /** Whether to migrate a SQLite schema first. Otherwise, and always on Cassandra, an outdated schema is an error. */
   readonly migrate: boolean;
-  /** A session without a device that was not used for so long is dead; a store may delete it. */
+  /** Idle timeout of sessions without a device. The store may delete them after it. */
   readonly sessionIdleMs: number;
 }
 
 export type Store = AccountStore & AssignmentStore;
 
-/** The store itself, for dbwriters. Only one process at a time can write to a file. */
+/** Opens the writable store, for dbwriters. Only one process at a time can write to a SQLite file. */
 export function openStore({ settings, migrate, now, log, ...options }: OpenStoreOptions): Store {
   const open = async () => {
     switch (settings.STORE) {

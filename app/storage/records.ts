@@ -1,40 +1,48 @@
-/** The records of the store, as they are read and written. Times are ms since the epoch; ids and sealed keys are hex. */
+/**
+ * The record types of the store. Times are epoch ms; ids and encrypted keys are hex. In field names, "sealed" means
+ * encrypted.
+ */
 
 import type { Hex } from '../accounts/hex.ts';
 import type { SpelledAccount } from '../accounts/spellings.ts';
 import type { VerifierVersion } from '../accounts/verifier.ts';
 
-/** The salt of an account whose password is dead: its owner has to reset it by mail. */
+/** A special salt that invalidates the password, so that the user must reset it by email. */
 export const FORCED_RESET_SALT = 'ff'.repeat(32);
 
-/** An account without the parts that only dbwriters can open. */
+/** An account without its encrypted fields. */
 export interface AccountRecord {
   readonly uid: Hex;
-  /** The key of the account, unique over all living ones: the normal form of `email`, or the lower case of it in accounts of older releases. */
+  /**
+   * The account's key, unique among live accounts: the normalized `email`, or the lowercased one for accounts from
+   * older releases.
+   */
   readonly normalizedEmail: string;
   /** The address as it was typed at sign-up. */
   readonly email: string;
   readonly verified: boolean;
-  /** Raised by each password set; older tokens are dead by it. In the original: verifierSetAt. */
+  /** Increases whenever the password is set, which revokes older tokens. Mozilla's server calls it `verifierSetAt`. */
   readonly generation: number;
-  /** When kB was last made anew: at creation and at reset, not at change. */
+  /** When kB was last generated: at sign-up or password reset, but not at a password change. */
   readonly keysChangedAt: number;
   readonly createdAt: number;
   readonly verifierVersion: VerifierVersion;
   /** 32 bytes, or {@link FORCED_RESET_SALT}. */
   readonly authSalt: Hex;
   readonly lockedAt: number | null;
-  /** The Accept-Language of the client that made the account. */
+  /** The Accept-Language header of the sign-up request. */
   readonly locale: string | null;
 }
 
-/** An account with its sealed parts, which only a dbwriter's keyring opens, and the data that passwords are checked with. */
+/**
+ * An account with the data needed to check passwords, including the fields that only a dbwriter's keyring can decrypt.
+ */
 export interface SealedAccountRecord extends AccountRecord, SpelledAccount {
-  /** Seals kA, wrapWrapKb and verifyHash, in this order, 32 bytes each. Always written as a whole. */
+  /** Encrypted kA, wrapWrapKb and verifyHash, in this order, 32 bytes each. Always written together. */
   readonly sealedSecrets: string;
-  /** Seals the 16 bytes of the code that verifies the e-mail address, and may end with a mark (`app/accounts/sign-up-marks.ts`). */
+  /** The encrypted 16-byte email verification code, with an optional suffix (see `app/accounts/sign-up-marks.ts`). */
   readonly sealedEmailCode: string;
-  /** Seals the 16 bytes of the code that unlocks, while the account is locked. */
+  /** The encrypted 16-byte unlock code, while the account is locked. */
   readonly sealedUnlockCode: string | null;
 }
 
@@ -43,12 +51,12 @@ export interface SessionRecord {
   /** SHA-256 of the token's id. */
   readonly storedId: Hex;
   readonly uid: Hex;
-  /** Opens only with the token's id. */
+  /** Can be decrypted only with the token's id. */
   readonly sealedHawkKey: Hex;
   readonly generation: number;
   readonly createdAt: number;
   readonly lastAccessAt: number;
-  /** When it last got a token for Firefox Sync, up to a day late; null if it never did. */
+  /** When the session last obtained a Firefox Sync token, accurate to a day; null if never. */
   readonly syncedAt: number | null;
   /** The client's User-Agent, at most 255 characters. */
   readonly userAgent: string | null;
@@ -64,7 +72,7 @@ export interface SessionRecord {
   readonly lineage?: string | undefined;
   /** The stored id of the authorization code that it was issued for, or `password-change` for a session that inherited a phone's device. */
   readonly origin?: string | undefined;
-  /** A destroyed session stays as a dead row, so that a late write cannot revive it. */
+  /** When the session was revoked. The row is retained, so that a late write cannot restore the session. */
   readonly deadAt: number | null;
 }
 
@@ -77,8 +85,8 @@ export type OneTimeTokenKind =
   | 'authorizationCode';
 
 /**
- * Whether only the account's newest token of this kind is valid. Several clients may request the other kinds at once, and anybody can request a
- * password forgot token, which must not invalidate the owner's.
+ * Whether a new token of this kind revokes the previous one. Other kinds coexist, because several clients may request
+ * them at once. Anyone can also request a password forgot token, which must not invalidate the user's own.
  */
 export function isReplacedByNext(kind: OneTimeTokenKind): boolean {
   return kind === 'passwordChangeToken' || kind === 'accountResetToken';
@@ -92,11 +100,14 @@ export interface OneTimeTokenRecord {
   readonly generation: number;
   readonly createdAt: number;
   /**
-   * keyFetchToken: the encrypted key bundle, hex. passwordForgotToken: its code, sealed by the keyring, and the address as it was typed.
-   * accountResetToken: that address, if it is known. authorizationCode: its grant, as JSON. Else null.
+   * Depends on the kind, and is null for kinds not listed.
+   * keyFetchToken: the encrypted key bundle, in hex.
+   * passwordForgotToken: the encrypted code, and the email as typed.
+   * accountResetToken: the email as typed, if known.
+   * authorizationCode: the grant, as JSON.
    */
   readonly payload: string | null;
-  /** Counts wrong codes down to 0, for clients that show it; passwordForgotToken only, else 0. */
+  /** Remaining code attempts, for display by clients. Always 0 except for passwordForgotToken. */
   readonly triesLeft: number;
   readonly deadAt: number | null;
 }
@@ -105,7 +116,7 @@ export interface DeviceRecord {
   readonly uid: Hex;
   /** 16 bytes. */
   readonly id: Hex;
-  /** The session that the device uses: the stored id, not the token's. */
+  /** The `storedId` of the device's session. */
   readonly sessionStoredId: Hex;
   readonly name: string;
   readonly type: string;
@@ -127,7 +138,7 @@ export interface DeviceCommandRecord {
   readonly command: string;
   /** JSON, encrypted by its sender. */
   readonly payload: string;
-  /** The sending device, if it is one. */
+  /** The sender's device id; null if the sender has no device. */
   readonly sender: Hex | null;
   readonly createdAt: number;
   /** When the message was delivered to the device. */
@@ -160,7 +171,7 @@ export interface StoredAccountEvent extends AccountEvent {
   readonly cursor: string;
 }
 
-/** One counter of the abuse limits. All zero is the same as absent. */
+/** A rate limit counter. All zeros is equivalent to a missing record. */
 export interface LimitRecord {
   readonly hits: number;
   readonly windowStartedAt: number;

@@ -1,4 +1,4 @@
-/** The settings of a role's store: which store, and what that store needs. */
+/** The settings that select and configure a role's store. */
 
 import * as z from 'zod';
 import {
@@ -15,37 +15,41 @@ import {
 const CONTACT_POINTS_MAX = 12;
 const DAY_MS = 86_400_000;
 
-/** Webheads refuse such a session and dbwriters delete it: they share one default, since both must use the same time. */
+/** Webheads reject idle sessions and dbwriters delete them, so both roles share this setting and its default. */
 export const sessionIdleMs = integerFrom(1000, 366 * DAY_MS)
   .default(28 * DAY_MS)
-  .describe('a session without a device that nobody used for so long is dead; the same for webheads and dbwriters');
+  .describe('idle timeout of sessions without a device; must be the same for webheads and dbwriters');
 
-/** Every store that can be set, with its settings. */
+/** The supported stores and their settings. */
 const STORES = {
   sqlite: {
-    SQLITE_FILE: absolutePath.describe('the file of the embedded store'),
+    SQLITE_FILE: absolutePath.describe('path of the SQLite database'),
   },
   cassandra: {
     CASSANDRA_CONTACT_POINTS: addresses(CONTACT_POINTS_MAX).describe(
-      "addresses of the region's ring nodes themselves, not a balancer's",
+      "addresses of the region's Cassandra nodes, not of a load balancer",
     ),
-    CASSANDRA_PORT: fixedPort.describe('where ring nodes listen for CQL over TLS'),
-    CASSANDRA_DATA_CENTRE: regionName.describe("the ring's data centre of this region, which has the region's name"),
-    CASSANDRA_ROLE_SECRET: secretReference.describe("username, password and authorityPem of this role's login"),
+    CASSANDRA_PORT: fixedPort.describe('Cassandra port for CQL over TLS'),
+    CASSANDRA_DATA_CENTRE: regionName.describe('the local Cassandra data center, which is named after the region'),
+    CASSANDRA_ROLE_SECRET: secretReference.describe(
+      "secret with this role's Cassandra username, password and authorityPem (CA certificate)",
+    ),
     CASSANDRA_REQUESTS_MAX: integerFrom(1, 32_768)
       .default(1024)
-      .describe('requests of one process in flight to the ring before the answer is 503'),
+      .describe('maximum Cassandra requests in flight per process; beyond it, clients get 503'),
     CASSANDRA_CONFIRMATIONS_MAX: integerFrom(1, 8192)
       .default(128)
-      .describe('confirmations of one process in flight to all regions before a refusal that needs one is a 503'),
+      .describe(
+        'maximum cross-region confirmation reads in flight per process; beyond it, requests that need one get 503',
+      ),
     CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX: integerFrom(1, 10_000)
       .default(120)
       .describe(
-        'confirmations of one process in a minute for one client address before a refusal that needs one is a 503',
+        'maximum confirmation reads per minute, client address and process; beyond it, requests that need one get 503',
       ),
     CASSANDRA_REQUEST_MS_MAX: integerFrom(100, 10_000)
       .default(2000)
-      .describe('a ring that did not answer by then is unavailable: below the time that callers wait for a dbwriter'),
+      .describe('Cassandra request timeout; keep it below the timeout for calls to a dbwriter'),
   },
 } as const;
 
@@ -53,7 +57,7 @@ type Stores = typeof STORES;
 type StoreKind = keyof Stores;
 type EveryStore = Stores['sqlite'] & Stores['cassandra'];
 
-/** What a role's settings say of its store, without the role's name. */
+/** A role's store settings, without the role prefix. */
 export type StoreSettings = {
   readonly [Kind in StoreKind]: { readonly STORE: Kind } & {
     readonly [Name in keyof Stores[Kind]]: z.output<Stores[Kind][Name]>;
@@ -62,7 +66,7 @@ export type StoreSettings = {
 
 const storeKind = z.enum(['sqlite', 'cassandra'], { error: 'sqlite or cassandra (mysql is not in this release)' });
 
-/** The store settings of a role, to be spread into its schema, whose check must call `checkStore`. */
+/** Returns the store settings to spread into a role's schema. The schema's check must call `checkStore`. */
 export function storeSettings<Role extends string>(role: Role) {
   const members = Object.values(STORES).flatMap((settings) => Object.entries<z.ZodType>(settings));
   return withRole(role, {
@@ -73,7 +77,10 @@ export function storeSettings<Role extends string>(role: Role) {
   });
 }
 
-/** Holds a role's settings to its store: all that the store needs, and nothing of another one but defaults. */
+/**
+ * Checks that the selected store has all its settings, and that the settings of other stores are unset or at their
+ * defaults.
+ */
 export function checkStore(role: string, settings: Readonly<Record<string, unknown>>, need: Need): void {
   const chosen = settings[`${role}_STORE`];
   for (const [kind, members] of Object.entries(STORES)) {
@@ -86,7 +93,7 @@ export function checkStore(role: string, settings: Readonly<Record<string, unkno
   }
 }
 
-/** The store in settings that `checkStore` has accepted. */
+/** Extracts the store settings from role settings that passed `checkStore`. */
 export function storeOf<Role extends string>(
   role: Role,
   settings: { readonly [Name in `${Role}_STORE`]: StoreKind },

@@ -1,4 +1,4 @@
-/** The table of what happens to every operation in every case: whole, sensible, and printed as it is. */
+/** Tests that the region failure matrix is complete and matches its generated page. */
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
@@ -13,8 +13,8 @@ const rowOf = (name: string) =>
     CASES.map((one) => endingOf(operation, one)).join(' '),
   );
 
-describe('the table', () => {
-  test('has the link cut and the region lost, with a witness and without, fenced and not, and a region that is fenced itself', () => {
+describe('the failure matrix', () => {
+  test('covers partition and region loss, with and without witness and fence, and the fenced region itself', () => {
     const combinations = CASES.map(({ other, witness, fenced }) => `${other} ${witness} ${fenced}`);
     expect(new Set(combinations).size).toBe(9);
     expect(CASES.map(nameOf)).toEqual([
@@ -45,17 +45,17 @@ describe('the table', () => {
       'be refused: a session that was signed out',
       'refused refused refused refused refused refused refused refused unavailable',
     ],
-  ])('says of "%s": %s', (name, row) => {
+  ])('expects for "%s": %s', (name, row) => {
     expect(rowOf(name)).toEqual([row]);
   });
 
-  test('has requests for each operation, and an errno for each refusal', () => {
+  test('has requests for each operation and an errno for each rejection', () => {
     expect(Object.keys(OPERATION_REQUESTS).sort()).toEqual(OPERATIONS.map(nameOf).sort());
     const refusals = OPERATIONS.filter(({ ends }) => ends === 'refused');
     expect(Object.keys(ERRNOS).sort()).toEqual(refusals.map(nameOf).sort());
   });
 });
 
-test('docs/region-failures.md says what the table says: npm run docs writes it', () => {
+test('docs/region-failures.md is up to date (run npm run docs)', () => {
   expect(readFileSync('docs/region-failures.md', 'utf8')).toBe(regionFailuresPage());
 });

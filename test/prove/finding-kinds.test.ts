@@ -1,4 +1,4 @@
-/** Which findings of a proof count as safety violations, and which only miss a performance threshold. */
+/** Tests which findings count as safety violations, and which only miss a performance threshold. */
 
 import { describe, expect, test } from '@jest/globals';
 import type { ProofEnvironment } from '../../tools/prove/environment/environment.ts';
@@ -10,7 +10,7 @@ import type { Ending } from '../../tools/prove/services/client.ts';
 
 const brokenKinds = (findings: readonly Finding[]) => findings.filter(({ holds }) => !holds).map(({ kind }) => kind);
 
-describe('the verdict of a row', () => {
+describe('the verdict of a scenario', () => {
   const environment = { mend: async () => undefined } as unknown as ProofEnvironment;
   const broken = (kind: FindingKind): Finding => ({ kind, what: 'a condition', found: '1', holds: false });
 

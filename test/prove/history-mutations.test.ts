@@ -1,4 +1,7 @@
-/** The checker against real histories: it has nothing against those of a sound ring, and names the operation when one thing in them is changed. */
+/**
+ * Mutation tests for the history checker: it accepts histories from a correct store, and identifies the operation after
+ * any single mutation.
+ */
 
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -19,7 +22,7 @@ import { runOnSimulatedRing } from './simulated/workloads.ts';
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 const FAULT_SEEDS_MAX = 20;
-/** Simulated rings run on timers that other tests of this machine delay. */
+/** The simulation is slow when other tests load the host. */
 const TEST_MS_MAX = 120_000;
 
 let histories: readonly History[] = [];
@@ -27,7 +30,7 @@ beforeAll(async () => {
   histories = await Promise.all(SEEDS.map((seed) => runOnSimulatedRing({ seed })));
 }, TEST_MS_MAX);
 
-test('a sound ring gives histories that nothing is objected to, unknown outcomes and all', () => {
+test('histories from a correct store have no violations, even with unknown outcomes', () => {
   expect(histories.flatMap(checkHistory)).toEqual([]);
   const outcomes = new Set(
     histories.flatMap(({ operations }) => operations.map(({ kind, outcome }) => `${kind} ${outcome}`)),
@@ -36,7 +39,7 @@ test('a sound ring gives histories that nothing is objected to, unknown outcomes
     expect([...outcomes]).toEqual(expect.arrayContaining([`${kind} ok`, `${kind} unknown`]));
 });
 
-/** A change to a history at one place that it can be made at, with the operation that an objection must name and the rule that is broken. */
+/** A mutated history, with the rule and operation that the checker must report. */
 interface Change {
   readonly operation: string;
   readonly rule: Rule;
@@ -58,7 +61,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
       rule: 'regions-differ',
       changed: withEnds(history, email, (end) => (end.region === region ? { seen: undefined } : {})),
     })),
-  'a refused creation is told to have succeeded': (history) =>
+  'a rejected create is reported as successful': (history) =>
     refused(history, 'create')
       .filter(({ email }) => endOf(history, email) !== undefined)
       .map((one) => ({
@@ -66,7 +69,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
         rule: 'duplicate-claim',
         changed: withOperation(history, { ...one, outcome: 'ok' }),
       })),
-  'a refused password set is told to have succeeded': (history) =>
+  'a rejected password change is reported as successful': (history) =>
     refused(history, 'set-password').map((one) => ({
       operation: one.id,
       rule: 'no-order',
@@ -80,7 +83,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
         rule: 'lost-write',
         changed: withSeen(history, email, { verified: false }),
       })),
-  'a deleted account is back': (history) =>
+  'a deleted account reappears': (history) =>
     acknowledged(history, 'delete').flatMap(({ id, uid, email }) => {
       const birth = acknowledged(history, 'create').find((one) => one.uid === uid);
       if (birth === undefined) return [];
@@ -94,13 +97,13 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
         },
       ];
     }),
-  'the last password set is lost': (history) =>
+  'the last password change is lost': (history) =>
     lastSets(history).map(({ set, before }) => ({
       operation: set.id,
       rule: 'lost-write',
       changed: withSeen(history, set.email, { generation: before.generation, fields: before.fields }),
     })),
-  'fields of two password sets are mixed': (history) =>
+  'fields of two password changes are mixed': (history) =>
     lastSets(history).map(({ set, before }) => {
       const { authSalt = '' } = before.fields;
       return {
@@ -109,7 +112,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
         changed: withSeen(history, set.email, { fields: { ...set.password.fields, authSalt } }),
       };
     }),
-  'no password opens an account': (history) =>
+  'an account has no working password': (history) =>
     standing(history).map(({ email, uid }) => ({
       operation: birthOf(history, uid),
       rule: 'nobody-can-log-in',
@@ -137,26 +140,26 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
       };
       return { operation: 'added', rule: 'generation-fell', changed: withMore(history, [early, late]) };
     }),
-  'a dead token is alive': (history) =>
+  'a revoked token is valid': (history) =>
     deadTokens(history).map(({ id, storedId }) => ({
       operation: id,
       rule: 'dead-token-alive',
       changed: withToken(history, storedId, true),
     })),
-  'a dead session is taken': (history) =>
+  'a revoked session is accepted': (history) =>
     acknowledged(history, 'session-death')
       .filter(({ storedId }) => isBorn(history, storedId))
       .map(({ storedId, region }) => {
         const use = { ...afterAll(history, region), kind: 'session-use', storedId } satisfies SessionUse;
         return { operation: use.id, rule: 'dead-token-taken', changed: withMore(history, [use]) };
       }),
-  'a token that stands is gone': (history) =>
+  'a valid token is missing': (history) =>
     standingSessions(history).map(({ id, storedId }) => ({
       operation: id,
       rule: 'lost-write',
       changed: withToken(history, storedId, false),
     })),
-  'a session that stands is called invalid': (history) =>
+  'a valid session is rejected': (history) =>
     standingSessions(history).map(({ storedId, region }) => {
       const use = {
         ...afterAll(history, region),
@@ -178,14 +181,14 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
     }),
 };
 
-describe('the checker objects, and names the operation, when', () => {
+describe('the checker reports the rule and operation when', () => {
   test.each(Object.entries(MUTATIONS))('%s', (_name, mutate) => {
     const changes = histories.flatMap(mutate);
     expect(changes.length).toBeGreaterThan(3);
     fc.assert(
       fc.property(fc.nat(changes.length - 1), (place) => {
         const change = changes[place];
-        if (change === undefined) throw new RangeError('fast-check keeps to the bound');
+        if (change === undefined) throw new RangeError('fast-check exceeded its bound');
         const named = checkHistory(change.changed).some(
           ({ rule, operations }) => rule === change.rule && operations.includes(change.operation),
         );
@@ -196,8 +199,8 @@ describe('the checker objects, and names the operation, when', () => {
   });
 });
 
-describe('a ring with a fault is found out:', () => {
-  /** What each fault breaks, among other things. */
+describe('the checker detects a store with the bug', () => {
+  /** One rule that each injected bug must violate. */
   const BREAKS: Readonly<Record<Fault, Rule>> = {
     'claims-decided-per-region': 'duplicate-claim',
     'verified-is-replaced': 'replaced-and-verified',
@@ -222,7 +225,7 @@ describe('a ring with a fault is found out:', () => {
         const objections = checkHistory(await runOnSimulatedRing({ seed, fault }));
         if (objections.some(({ rule }) => rule === BREAKS[fault])) return;
       }
-      throw new Error(`no history of ${FAULT_SEEDS_MAX} breaks ${BREAKS[fault]}`);
+      throw new Error(`none of ${FAULT_SEEDS_MAX} histories violates ${BREAKS[fault]}`);
     },
     TEST_MS_MAX,
   );
@@ -238,7 +241,10 @@ function acknowledged<Kind extends Operation['kind']>(history: History, kind: Ki
   return ofKind(history, kind).filter(({ outcome }) => outcome === 'ok');
 }
 
-/** Where something else is unknown, a change may be as good as what happened: only what is certain is changed. */
+/**
+ * Returns rejected operations, skipping emails with unknown outcomes, for which a mutation could still be a valid
+ * history.
+ */
 function refused<Kind extends 'create' | 'set-password'>(history: History, kind: Kind): readonly OfKind<Kind>[] {
   const unclear = new Set<string>();
   for (const one of history.operations) if ('email' in one && one.outcome === 'unknown') unclear.add(one.email);
@@ -252,7 +258,7 @@ function endOf({ final }: History, email: string): SeenAccount | undefined {
   return final.accounts.find((end) => end.email === email)?.seen;
 }
 
-/** The accounts that stand at the end, that were acknowledged, and that nobody may have ended. */
+/** Returns the acknowledged accounts in the final state that no operation may have removed. */
 function standing(history: History) {
   const mayBeOver = new Set(
     history.operations.flatMap((one) => {
@@ -270,7 +276,7 @@ function birthOf(history: History, uid: string): string {
   return ofKind(history, 'create').find((one) => one.uid === uid)?.id ?? '';
 }
 
-/** Acknowledged password sets that stand at the end, with what was there before. */
+/** Returns the acknowledged password changes in the final state, each with the previous password. */
 function lastSets(history: History) {
   return acknowledged(history, 'set-password').flatMap((set) => {
     const end = endOf(history, set.email);
@@ -292,7 +298,7 @@ function isBorn(history: History, storedId: string): boolean {
   );
 }
 
-/** Sessions that stand at the end and that nothing may have ended. */
+/** Returns the valid sessions in the final state that no operation may have revoked. */
 function standingSessions(history: History) {
   const mayBeOver = new Set(ofKind(history, 'session-death').map(({ storedId }) => storedId));
   const usable = new Set(history.final.tokens.flatMap(({ usable: stands, storedId }) => (stands ? [storedId] : [])));
@@ -306,7 +312,7 @@ function standingSessions(history: History) {
   );
 }
 
-/** When and where an operation is that was added behind everything else. */
+/** Returns the common fields of an operation appended after all others. */
 function afterAll({ final }: History, region: string) {
   const invokedAt = final.at + 10_000;
   return { id: 'added', region, invokedAt, completedAt: invokedAt + 1, outcome: 'ok' as const };

@@ -1,4 +1,4 @@
-/** The checker of histories, rule by rule: each small history is broken in one way, and the checker names the rule and the operations. */
+/** Tests each rule of the history checker with a small history that violates it. */
 
 import { describe, expect, test } from '@jest/globals';
 import { checkHistory } from '../../tools/prove/history/check.ts';
@@ -26,7 +26,7 @@ const EMAIL = 'one@example.org';
 const LAG_MS = 100;
 const END = 1000;
 
-/** The password of a set that gave so high a generation. */
+/** Builds the password fields for a generation. */
 const password = (generation: number) => ({
   generation,
   fields: { authSalt: `salt ${generation}`, sealedSecrets: `secrets ${generation}` },
@@ -39,7 +39,7 @@ const account = (uid: string, changes: Partial<SeenAccount> = {}): SeenAccount =
   ...changes,
 });
 
-/** Everything takes 5 ms in the east and is acknowledged, unless it is told otherwise. */
+/** By default, an operation runs in the east, takes 5 ms and succeeds. */
 const at = (id: string, invokedAt: number) => ({
   id,
   invokedAt,
@@ -118,11 +118,11 @@ interface Ends {
   readonly seen?: SeenAccount;
   readonly west?: Partial<FinalAccount>;
   readonly both?: Partial<FinalAccount>;
-  /** Tokens that stand at the end, in both regions or in the one named. */
+  /** The tokens that are valid in the final state, in both regions or in the given one. */
   readonly usable?: readonly (string | { readonly storedId: string; readonly region: string })[];
 }
 
-/** A history whose every e-mail and token was looked at in both regions at the end. */
+/** Builds a history with a final state for every email and token in both regions. */
 function history(operations: readonly Operation[], { seen, west = {}, both = {}, usable = [] }: Ends = {}): History {
   const known = seen === undefined ? undefined : { ...seen };
   const end = { email: EMAIL, seen: known, inDirectory: true, opens: true, ...both };
@@ -149,7 +149,7 @@ function history(operations: readonly Operation[], { seen, west = {}, both = {},
   };
 }
 
-/** Each rule that is broken, with every operation that is named for it. */
+/** Maps each violated rule to the operations reported for it. */
 function broken(checked: History): Partial<Record<Rule, readonly string[]>> {
   const byRule = Map.groupBy(checkHistory(checked), ({ rule }) => rule);
   return Object.fromEntries(
@@ -162,37 +162,37 @@ function broken(checked: History): Partial<Record<Rule, readonly string[]>> {
 
 const U1_VERIFIED = account('u1', { verified: true });
 
-describe('an account', () => {
-  test('that was acknowledged and is gone is objected to', () => {
+describe('reports an account that', () => {
+  test('was acknowledged but is missing', () => {
     expect(broken(history([create('c1', 0, 'u1')]))).toEqual({ 'lost-write': ['c1'], 'no-order': ['c1'] });
   });
 
-  test('that is gone in one region is objected to', () => {
+  test('is missing in one region', () => {
     const lost = history([create('c1', 0, 'u1')], { seen: account('u1'), west: { seen: undefined } });
     expect(broken(lost)).toEqual({ 'lost-write': ['c1'], 'regions-differ': ['c1'] });
   });
 
-  test('whose creation was unknown and that was verified cannot be gone', () => {
+  test('is missing after a create with unknown outcome and a successful verification', () => {
     const lost = history([create('c1', 0, 'u1', { outcome: 'unknown' }), verify('v1', 10, 'u1')]);
     expect(broken(lost)).toEqual({ 'lost-write': ['v1'], 'no-order': ['c1', 'v1'] });
   });
 
-  test('whose e-mail was given to two is objected to', () => {
+  test('shares its email with another account', () => {
     const twice = history([create('c1', 0, 'u1'), create('c2', 2, 'u2', { region: WEST })], { seen: account('u2') });
     expect(broken(twice)).toEqual({ 'duplicate-claim': ['c1', 'c2'], 'no-order': ['c2'] });
   });
 
-  test('that was deleted is not back', () => {
+  test('reappears after deletion', () => {
     const back = history([create('c1', 0, 'u1'), remove('d1', 10, 'u1')], { seen: account('u1') });
     expect(broken(back)).toEqual({ 'lost-write': ['d1'], 'no-order': ['c1', 'd1'] });
   });
 
-  test('that was replaced is not back', () => {
+  test('reappears after replacement', () => {
     const operations = [create('c1', 0, 'u1'), create('c2', 10, 'u2', { replacesUid: 'u1' })];
     expect(broken(history(operations, { seen: account('u1') }))).toMatchObject({ 'lost-write': ['c2'] });
   });
 
-  test('that was verified is not replaced as unverified', () => {
+  test('was verified but replaced as unverified', () => {
     const operations = [create('c1', 0, 'u1'), verify('v1', 10, 'u1'), create('c2', 12, 'u2', { replacesUid: 'u1' })];
     expect(broken(history(operations, { seen: account('u2') }))).toEqual({
       'replaced-and-verified': ['c2', 'v1'],
@@ -200,27 +200,27 @@ describe('an account', () => {
     });
   });
 
-  test('that was verified is not unverified at the end', () => {
+  test('loses its verification', () => {
     const lost = history([create('c1', 0, 'u1'), verify('v1', 10, 'u1')], { seen: account('u1') });
     expect(broken(lost)).toEqual({ 'lost-write': ['v1'], 'no-order': ['c1', 'v1'] });
   });
 
-  test('that nobody made is objected to', () => {
+  test('was never created', () => {
     const strange = history([create('c1', 0, 'u1', { outcome: 'unknown' })], { seen: account('u9') });
     expect(broken(strange)).toEqual({ 'from-nobody': [], 'no-order': ['c1'] });
   });
 
-  test('whose creation was refused does not stand', () => {
+  test('exists although its create was rejected', () => {
     const operations = [create('c1', 0, 'u1', { outcome: 'unknown' }), create('c2', 2, 'u2', { outcome: 'refused' })];
     expect(broken(history(operations, { seen: account('u2') }))).toMatchObject({ 'from-nobody': ['c2'] });
   });
 
-  test('that is not found by its uid is objected to', () => {
+  test('cannot be found by uid', () => {
     const lost = history([create('c1', 0, 'u1')], { seen: account('u1'), west: { inDirectory: false } });
     expect(broken(lost)).toEqual({ 'claim-without-directory': ['c1'] });
   });
 
-  test('that no password opens is objected to', () => {
+  test('has no working password', () => {
     const shut = history([create('c1', 0, 'u1')], { seen: account('u1'), both: { opens: false } });
     expect(broken(shut)).toEqual({ 'nobody-can-log-in': ['c1'] });
   });
@@ -228,7 +228,7 @@ describe('an account', () => {
   test.each([
     { region: EAST, invokedAt: 16 },
     { region: WEST, invokedAt: 116 },
-  ])('that was deleted is not read in $region at $invokedAt', ({ region, invokedAt }) => {
+  ])('is read in $region at $invokedAt, after its deletion', ({ region, invokedAt }) => {
     const operations = [
       create('c1', 0, 'u1'),
       remove('d1', 10, 'u1'),
@@ -237,7 +237,7 @@ describe('an account', () => {
     expect(broken(history(operations))).toEqual({ 'ended-account-read': ['d1', 'r1'] });
   });
 
-  test('that stands is found, in whichever region', () => {
+  test('exists but is not found from the other region', () => {
     const missing = read('r1', 6, undefined, { region: WEST });
     expect(broken(history([create('c1', 0, 'u1'), missing], { seen: account('u1') }))).toEqual({
       'standing-account-missing': ['c1', 'r1'],
@@ -249,23 +249,23 @@ describe('an account', () => {
     verify('x', 10, 'u1', { outcome: 'refused' }),
     remove('x', 10, 'u1', { outcome: 'refused' }),
     set('x', 10, { uid: 'u1', from: 1, to: 2 }, { outcome: 'refused' }),
-  ])('is not refused its $kind without a reason', (refused) => {
+  ])('has its $kind rejected without a cause', (refused) => {
     const birth = refused.kind === 'create' ? [] : [create('c1', 0, 'u1')];
     const ends = refused.kind === 'create' ? {} : { seen: account('u1') };
     expect(broken(history([...birth, refused], ends))).toEqual({ 'refused-without-reason': ['x'] });
   });
 });
 
-describe('a password', () => {
+describe('reports a password that', () => {
   const birth = create('c1', 0, 'u1');
   const second = account('u1', { generation: 2 });
 
-  test('that was acknowledged and is not there is objected to', () => {
+  test('was acknowledged but is lost', () => {
     const lost = history([birth, set('p1', 10, { uid: 'u1', from: 1, to: 2 })], { seen: account('u1') });
     expect(broken(lost)).toEqual({ 'lost-write': ['p1'], 'no-order': ['c1', 'p1'] });
   });
 
-  test('is set once by all who saw one generation', () => {
+  test('is set twice on the same generation', () => {
     const sets = [
       set('p1', 10, { uid: 'u1', from: 1, to: 2 }),
       set('p2', 11, { uid: 'u1', from: 1, to: 3 }, { region: WEST }),
@@ -276,26 +276,26 @@ describe('a password', () => {
     });
   });
 
-  test('that is mixed of two sets at the end is objected to', () => {
+  test('mixes two changes in the final state', () => {
     const fields = { authSalt: 'salt 1', sealedSecrets: 'secrets 2' };
     const mixed = history([birth, set('p1', 10, { uid: 'u1', from: 1, to: 2 })], { seen: { ...second, fields } });
     expect(broken(mixed)).toEqual({ 'lost-write': ['p1'], 'mixed-password': ['c1', 'p1'] });
   });
 
-  test('that is read mixed of two sets is objected to', () => {
+  test('mixes two changes in a read', () => {
     const fields = { authSalt: 'salt 2', sealedSecrets: 'secrets 1' };
     const operations = [birth, set('p1', 10, { uid: 'u1', from: 1, to: 2 }), read('r1', 12, account('u1', { fields }))];
     expect(broken(history(operations, { seen: second }))).toEqual({ 'mixed-password': ['c1', 'p1', 'r1'] });
   });
 
-  test('that was refused does not stand', () => {
+  test('is stored although its change was rejected', () => {
     const refused = set('p1', 10, { uid: 'u1', from: 1, to: 2 }, { outcome: 'refused' });
     const other = set('p2', 11, { uid: 'u1', from: 1, to: 3 }, { outcome: 'unknown' });
     const strange = history([birth, refused, other], { seen: second });
     expect(broken(strange)).toEqual({ 'from-nobody': ['p1'], 'no-order': ['c1', 'p2'] });
   });
 
-  test('whose generation falls from one read to the next is objected to', () => {
+  test('has a lower generation in a later read', () => {
     const operations = [
       birth,
       set('p1', 10, { uid: 'u1', from: 1, to: 2 }),
@@ -305,7 +305,7 @@ describe('a password', () => {
     expect(broken(history(operations, { seen: second }))).toEqual({ 'generation-fell': ['r1', 'r2'] });
   });
 
-  test('whose generation was read in any region does not fall by the end', () => {
+  test('has a lower generation in the final state than in a read', () => {
     const operations = [
       birth,
       set('p1', 10, { uid: 'u1', from: 1, to: 2 }, { outcome: 'unknown' }),
@@ -316,22 +316,22 @@ describe('a password', () => {
     });
   });
 
-  test('of an account that was read as verified stays one of a verified account', () => {
+  test('belongs to an account that is read as verified and then as unverified', () => {
     const operations = [birth, verify('v1', 10, 'u1'), read('r1', 20, U1_VERIFIED), read('r2', 30, account('u1'))];
     expect(broken(history(operations, { seen: U1_VERIFIED }))).toEqual({ 'verified-no-more': ['r1', 'r2'] });
   });
 });
 
-describe('a session', () => {
+describe('reports a session that', () => {
   const birth = create('c1', 0, 'u1');
   const first = { seen: account('u1') };
 
-  test('that was acknowledged and is gone is objected to', () => {
+  test('was acknowledged but is missing', () => {
     const lost = history([birth, opened('b1', 10)], { ...first, usable: [{ storedId: 's1', region: EAST }] });
     expect(broken(lost)).toEqual({ 'lost-write': ['b1'] });
   });
 
-  test('that was ended is not alive at the end', () => {
+  test('is still valid after revocation', () => {
     const back = history([birth, opened('b1', 10), ended('e1', 20)], {
       ...first,
       usable: [{ storedId: 's1', region: WEST }],
@@ -339,13 +339,13 @@ describe('a session', () => {
     expect(broken(back)).toEqual({ 'dead-token-alive': ['b1', 'e1'] });
   });
 
-  test('of an older generation is not alive at the end', () => {
+  test('is still valid after a password change', () => {
     const operations = [birth, opened('b1', 10), set('p1', 20, { uid: 'u1', from: 1, to: 2 })];
     const back = history(operations, { seen: account('u1', { generation: 2 }), usable: ['s1'] });
     expect(broken(back)).toEqual({ 'dead-token-alive': ['b1', 'p1'] });
   });
 
-  test('of a deleted account is not alive at the end', () => {
+  test('is still valid after account deletion', () => {
     const back = history([birth, opened('b1', 10), remove('d1', 20, 'u1')], { usable: ['s1'] });
     expect(broken(back)).toEqual({ 'dead-token-alive': ['b1', 'd1'] });
   });
@@ -353,76 +353,79 @@ describe('a session', () => {
   test.each([
     { region: EAST, invokedAt: 26 },
     { region: WEST, invokedAt: 126 },
-  ])('that was ended is not taken in $region at $invokedAt', ({ region, invokedAt }) => {
+  ])('is accepted in $region at $invokedAt, after its revocation', ({ region, invokedAt }) => {
     const operations = [birth, opened('b1', 10), ended('e1', 20), used('x1', invokedAt, { region })];
     expect(broken(history(operations, first))).toEqual({ 'dead-token-taken': ['e1', 'x1'] });
   });
 
-  test('that stands is not called invalid, in whichever region', () => {
+  test('is valid but rejected in the other region', () => {
     const operations = [birth, opened('b1', 10), used('x1', 16, { region: WEST, outcome: 'refused' })];
     expect(broken(history(operations, { ...first, usable: ['s1'] }))).toEqual({ 'valid-token-refused': ['b1', 'x1'] });
   });
 
-  test('that was never made is not taken', () => {
+  test('is accepted but was never created', () => {
     expect(broken(history([birth, used('x1', 10)], first))).toEqual({ 'from-nobody': ['x1'] });
   });
 });
 
-describe('a one-time token', () => {
+describe('reports a one-time token that', () => {
   const birth = create('c1', 0, 'u1');
   const first = { seen: account('u1') };
 
-  test('is used once in one region', () => {
+  test('is used twice in one region', () => {
     const operations = [birth, token('b1', 10, 't1'), taken('x1', 20, 't1'), taken('x2', 22, 't1')];
     expect(broken(history(operations, first))).toEqual({ 'token-used-twice': ['x1', 'x2'] });
   });
 
-  test('that was used in one region is not used in the other when the lag is over', () => {
+  test('is reused in the other region after the replication lag', () => {
     const operations = [birth, token('b1', 10, 't1'), taken('x1', 20, 't1'), taken('x2', 200, 't1', { region: WEST })];
     expect(broken(history(operations, first))).toEqual({ 'dead-token-taken': ['x1', 'x2'] });
   });
 
-  test('that was used is not alive at the end', () => {
+  test('is still valid after use', () => {
     const back = history([birth, token('b1', 10, 't1'), taken('x1', 20, 't1')], { ...first, usable: ['t1'] });
     expect(broken(back)).toEqual({ 'dead-token-alive': ['b1', 'x1'] });
   });
 
-  test('that a newer one replaced is not alive at the end', () => {
+  test('is still valid after replacement', () => {
     const back = history([birth, token('b1', 10, 't1'), token('b2', 20, 't2')], { ...first, usable: ['t1', 't2'] });
     expect(broken(back)).toEqual({ 'dead-token-alive': ['b1', 'b2'] });
   });
 
-  test('is the only one of its kind at the end, also where none is certainly the newest', () => {
+  test('stays valid together with a concurrent token of its kind', () => {
     const back = history([birth, token('b1', 10, 't1'), token('b2', 12, 't2')], { ...first, usable: ['t1', 't2'] });
     expect(broken(back)).toEqual({ 'dead-token-alive': ['b1', 'b2'] });
   });
 
-  test('that was replaced is not used', () => {
+  test('is used after replacement', () => {
     const operations = [birth, token('b1', 10, 't1'), token('b2', 20, 't2'), taken('x1', 30, 't1')];
     expect(broken(history(operations, { ...first, usable: ['t2'] }))).toEqual({ 'dead-token-taken': ['b2', 'x1'] });
   });
 
-  test('that stands is not called invalid', () => {
+  test('is valid but rejected', () => {
     const operations = [birth, token('b1', 10, 't1'), taken('x1', 20, 't1', { outcome: 'refused' })];
     expect(broken(history(operations, { ...first, usable: ['t1'] }))).toEqual({ 'valid-token-refused': ['b1', 'x1'] });
   });
 
-  test('that nobody used is there at the end', () => {
+  test('is unused but missing', () => {
     expect(broken(history([birth, token('b1', 10, 't1')], first))).toEqual({ 'lost-write': ['b1'] });
   });
 });
 
-describe('nothing is objected to', () => {
+describe('reports no violation', () => {
   const birth = create('c1', 0, 'u1');
   const second = account('u1', { generation: 2 });
   const u2 = account('u2');
 
   test.each<[string, History]>([
-    ['an account that stands', history([birth], { seen: account('u1') })],
-    ['an unknown creation that did not happen', history([create('c1', 0, 'u1', { outcome: 'unknown' })])],
-    ['one that did', history([create('c1', 0, 'u1', { outcome: 'unknown' })], { seen: account('u1') })],
+    ['an existing account', history([birth], { seen: account('u1') })],
+    ['a timed-out create that was not applied', history([create('c1', 0, 'u1', { outcome: 'unknown' })])],
     [
-      'an unknown creation that happened later than another was deleted',
+      'a timed-out create that was applied',
+      history([create('c1', 0, 'u1', { outcome: 'unknown' })], { seen: account('u1') }),
+    ],
+    [
+      'a timed-out create that was applied after another account was deleted',
       history([create('c0', 0, 'u0', { outcome: 'unknown' }), create('c1', 10, 'u1'), remove('d1', 20, 'u1')], {
         seen: account('u0'),
       }),
@@ -442,11 +445,11 @@ describe('nothing is objected to', () => {
       history([birth, create('c2', 2, 'u2', { outcome: 'refused' })], { seen: account('u1') }),
     ],
     [
-      'an unknown password set that happened, or not',
+      'a timed-out password change that was applied',
       history([birth, set('p1', 10, { uid: 'u1', from: 1, to: 2 }, { outcome: 'unknown' })], { seen: second }),
     ],
     [
-      'a set that was refused for an unknown one',
+      'a password change that conflicts with a timed-out one',
       history(
         [
           birth,
@@ -457,7 +460,7 @@ describe('nothing is objected to', () => {
       ),
     ],
     [
-      'reads of another region that are behind',
+      'stale reads in the other region',
       history(
         [
           birth,
@@ -483,53 +486,50 @@ describe('nothing is objected to', () => {
       ),
     ],
     [
-      'an account that is read while its end is on its way',
+      'an account that is read before its deletion has replicated',
       history([birth, remove('d1', 10, 'u1'), read('r1', 30, account('u1'), { region: WEST })]),
     ],
     [
-      'an account that is missing while it is deleted',
+      'an account that is missing during its deletion',
       history([birth, remove('d1', 10, 'u1', { outcome: 'unknown' }), read('r1', 12, undefined, { region: WEST })]),
     ],
     [
-      'an unknown death of a session that lives',
+      'a timed-out revocation that was not applied',
       history([birth, opened('b1', 10), ended('e1', 20, { outcome: 'unknown' })], {
         seen: account('u1'),
         usable: ['s1'],
       }),
     ],
     [
-      'an unknown death of a session that is dead',
+      'a timed-out revocation that was applied',
       history([birth, opened('b1', 10), ended('e1', 20, { outcome: 'unknown' })], { seen: account('u1') }),
     ],
     [
-      'an ended session that is taken while the other region lags',
+      'a revoked session that is accepted within the replication lag',
       history([birth, opened('b1', 10), ended('e1', 20), used('x1', 40, { region: WEST })], { seen: account('u1') }),
     ],
     [
-      'a refusal while the death is on its way',
+      'a rejection that is concurrent with the revocation',
       history([birth, opened('b1', 10), ended('e1', 20), used('x1', 21, { outcome: 'refused' })], {
         seen: account('u1'),
       }),
     ],
     [
-      'a token that each region used once before it heard of the other',
+      'a token that is used once per region within the replication lag',
       history([birth, token('b1', 10, 't1'), taken('x1', 20, 't1'), taken('x2', 22, 't1', { region: WEST })], {
         seen: account('u1'),
       }),
     ],
     [
-      'either of two tokens that were made at once',
+      'either of two concurrent tokens surviving',
       history([birth, token('b1', 10, 't1'), token('b2', 12, 't2')], { seen: account('u1'), usable: ['t1'] }),
     ],
-    [
-      'a token that has outlived its time',
-      history([birth, token('b1', 10, 't1', { expiresAt: 500 })], { seen: account('u1') }),
-    ],
+    ['an expired token', history([birth, token('b1', 10, 't1', { expiresAt: 500 })], { seen: account('u1') })],
     [
       'a session of an account that is older than the history',
       history([opened('b1', 10), used('x1', 20, { region: WEST })], { usable: ['s1'] }),
     ],
-  ])('in %s', (_name, sound) => {
+  ])('for %s', (_name, sound) => {
     expect(checkHistory(sound)).toEqual([]);
   });
 });

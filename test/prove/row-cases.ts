@@ -1,4 +1,6 @@
-/** Runs rows of `npm run prove` at a small scale on the shared Cassandra cluster, and checks their safety findings. */
+/**
+ * Runs scenarios of `npm run prove` at a small scale on the shared Cassandra cluster, and checks their safety findings.
+ */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openEnvironment, type ProofEnvironment } from '../../tools/prove/environment/environment.ts';
@@ -15,10 +17,10 @@ const KILLS_MAX = 1;
 /** Catches a hang only; Cassandra nodes restart slowly on a loaded host. */
 const ROW_TIMEOUT_MS = 900_000;
 
-/** These rows run concurrently, so that each killed node restarts only once. */
+/** These scenarios run concurrently, so that each killed node restarts only once. */
 export const RACE_ROWS: readonly string[] = ['claims.race', 'assignments.race', 'writes.acknowledged'];
 
-/** Declares one test per phase. The rows of a phase run concurrently. */
+/** Declares one test per phase. The scenarios of a phase run concurrently. */
 export function describeRows(phases: readonly (readonly ProofRow[])[]): void {
   describeRing('on a real Cassandra cluster', () => {
     let ring: Ring | undefined;
@@ -38,7 +40,7 @@ export function describeRows(phases: readonly (readonly ProofRow[])[]): void {
         if (environment === undefined) throw new Error('the Cassandra cluster did not start');
         const options = { environment, seed: SEED, scale: SCALE, progress: () => undefined };
         const proofs = rows.map((row) => proveRow(row, options));
-        // Even if one row throws, the others use the cluster until they finish.
+        // Even if one scenario throws, the others use the cluster until they finish.
         await Promise.allSettled(proofs);
         const unsafe = (await Promise.all(proofs)).filter(({ isSafe }) => !isSafe);
         expect(unsafe.flatMap(linesOf)).toEqual([]);

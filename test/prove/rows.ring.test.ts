@@ -1,4 +1,4 @@
-/** The rows of `npm run prove` at a small scale, except the races and the long rows. */
+/** Runs the scenarios of `npm run prove` at a small scale, except the races and the long ones. */
 
 import { ROWS } from '../../tools/prove/rows/all.ts';
 import { describeRows, RACE_ROWS } from './row-cases.ts';

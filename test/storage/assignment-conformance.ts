@@ -1,4 +1,4 @@
-/** What any store must hold about services' users and their nodes, above all when callers race. */
+/** Conformance suite for user assignments and storage nodes, including concurrent callers. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { RETIRED_GENERATION, type UserClaims } from '../../app/assignments/decide-user.ts';
@@ -23,10 +23,10 @@ export function describeAssignments(
   options: SuiteOptions = {},
 ): void {
   const it = stepTest(options);
-  describe(`${name}: users of services`, () => {
+  describe(`${name}: assignments`, () => {
     let opened: OpenedAssignments;
     let store: AssignmentStore;
-    /** All tests may share one store: each has users and nodes of its own, and no other node has room. */
+    /** Tests may share a store, so each uses unique users and nodes, and closes all other nodes. */
     let nodes: readonly string[];
     beforeEach(async () => {
       opened = await open();
@@ -57,7 +57,7 @@ export function describeAssignments(
       return assigned.user;
     };
 
-    it('a service that the store does not have has no pattern, and no user', async () => {
+    it('returns no pattern and no user for an unknown service', async () => {
       expect(await store.findUser({ ...newUser(), service: 'none-1' })).toEqual({
         pattern: undefined,
         user: undefined,
@@ -65,18 +65,18 @@ export function describeAssignments(
       expect(await store.findUser(newUser())).toEqual({ pattern: '{node}/1.5/{uid}', user: undefined });
     });
 
-    it('a new user is given a node, which others then read', async () => {
+    it('assigns a node to a new user and stores the assignment', async () => {
       const user = newUser();
       const assigned = await assign(user);
       expect(assigned).toMatchObject({ ...claims(10), hasNode: true, oldClientStates: [] });
       expect(nodes).toContain(assigned.node);
       expect(assigned.uid).toBeGreaterThan(0);
-      // Storage servers on MySQL have no higher ones.
+      // Storage servers on MySQL do not support larger uids.
       expect(assigned.uid).toBeLessThan(2 ** 31);
       expect(await known(user)).toEqual(assigned);
     });
 
-    test('of ten first sign-ins at once one is assigned, and the others see that they came late', async () => {
+    test('assigns exactly one of ten concurrent first sign-ins', async () => {
       const user = newUser();
       const answers = await racing(() => store.assignUser(user, { seen: undefined, claims: claims(10) }));
       expect(countAnswers(answers.map(({ outcome }) => outcome))).toEqual({ assigned: 1, moved: 9 });
@@ -84,21 +84,21 @@ export function describeAssignments(
       expect(await confirmed(user)).toEqual(won?.outcome === 'assigned' ? won.user : 'nobody');
     });
 
-    test('no two users have one number, and users are spread over the nodes', async () => {
-      // Chance chooses the node: of ten users all get the same one now and then, of thirty never.
+    test('gives users unique uids and spreads them across nodes', async () => {
+      // The node is chosen at random. Ten users would occasionally all get the same one, so use thirty.
       const assigned = [];
       for (let round = 0; round < 3; round += 1) assigned.push(...(await racing(() => assign(newUser()))));
       expect(new Set(assigned.map(({ uid }) => uid)).size).toBe(assigned.length);
       expect(new Set(assigned.map(({ node }) => node)).size).toBe(2);
     });
 
-    test('nodes never get more users than they have room for, however many come at once', async () => {
+    test('never exceeds node capacity under concurrent sign-ins', async () => {
       for (const node of nodes) await store.updateNode(SERVICE, { node, capacity: 4 });
       const answers = await racing(() => store.assignUser(newUser(), { seen: undefined, claims: claims(1) }));
       expect(countAnswers(answers.map(({ outcome }) => outcome))).toEqual({ assigned: 8, 'no-capacity': 2 });
     });
 
-    it('a user of a full node gets new keys there, and nobody new comes by the room of those who asked for them in vain', async () => {
+    it('lets users change keys on a full node, without freeing slots when they lose a race', async () => {
       const [node = '', other = ''] = nodes;
       await store.updateNode(SERVICE, { node: other, closed: true });
       await store.updateNode(SERVICE, { node, capacity: 2 });
@@ -114,7 +114,7 @@ export function describeAssignments(
       expect(countAnswers(late.map(({ outcome }) => outcome))).toEqual({ 'no-capacity': 10 });
     });
 
-    it('who has left a full node takes no place on it, whatever the way, before any data are purged', async () => {
+    it('frees the slot of an unassigned, retired or moved user before the purge', async () => {
       const [node = '', other = ''] = nodes;
       await store.updateNode(SERVICE, { node: other, closed: true });
       await store.updateNode(SERVICE, { node, capacity: 3 });
@@ -126,7 +126,7 @@ export function describeAssignments(
       await store.unassignUser(moved);
       await store.retireUser(retired.email);
       await store.assignUser(pinned, { seen: await confirmed(pinned), claims: claims(10), node: other });
-      // Once each, also when it is said again.
+      // Repeated calls must not free a slot twice.
       await store.unassignUser(moved);
       await store.retireUser(retired.email);
       expect([await comes(), await comes(), await comes(), await comes()]).toEqual([
@@ -136,7 +136,7 @@ export function describeAssignments(
       expect((await store.nodesOf(SERVICE)).find((one) => one.node === node)?.load).toBe(3);
     });
 
-    it('a full node that is revoked and opened again has a place for each of its users, and for nobody else', async () => {
+    it('reserves the slots of a full, revoked node for its existing users', async () => {
       const [node = '', other = ''] = nodes;
       await store.updateNode(SERVICE, { node: other, closed: true });
       await store.updateNode(SERVICE, { node, capacity: 3 });
@@ -153,7 +153,7 @@ export function describeAssignments(
       }
     });
 
-    it('a single node that is counted has those too whose data are still there', async () => {
+    it('includes unpurged former users when recounting a single node', async () => {
       const [node = '', other = ''] = nodes;
       await store.updateNode(SERVICE, { node: other, closed: true });
       const users = [newUser(), newUser()];
@@ -166,7 +166,7 @@ export function describeAssignments(
       expect(await load()).toBe(1);
     });
 
-    it('nobody new comes to a node that is closed or down', async () => {
+    it('assigns no new users to a closed or down node', async () => {
       await store.updateNode(SERVICE, { node: String(nodes[0]), closed: true });
       expect((await assign(newUser())).node).toBe(nodes[1]);
       await store.updateNode(SERVICE, { node: String(nodes[0]), closed: false });
@@ -174,7 +174,7 @@ export function describeAssignments(
       expect((await assign(newUser())).node).toBe(nodes[0]);
     });
 
-    test('a user is raised in place once, by whoever saw the last state', async () => {
+    test('applies exactly one of several concurrent generation updates', async () => {
       const user = newUser();
       const seen = await assign(user);
       const answers = await racing((index) => store.raiseUser(user, { seen, claims: claims(11 + index) }));
@@ -184,7 +184,7 @@ export function describeAssignments(
       expect(raised.generation).toBe(11n + BigInt(answers.indexOf('raised')));
     });
 
-    it('a user with a new client state gets a new number on the same node, and the old one is remembered', async () => {
+    it('assigns a new uid on the same node for a new client state, and records the old state', async () => {
       const user = newUser();
       const first = await assign(user);
       const second = await assign(user, claims(11, 'bb'));
@@ -195,7 +195,7 @@ export function describeAssignments(
       expect(await known(user)).toEqual(third);
     });
 
-    it('a node that is revoked has no users any more, whatever their number, and those of later are not concerned', async () => {
+    it('revoking a node invalidates its existing assignments but not later ones', async () => {
       const users = [newUser(), newUser(), newUser()];
       for (const user of users) await assign(user);
       for (const node of nodes) await store.updateNode(SERVICE, { node, revokedAt: Date.now() + HOUR_MS });
@@ -205,7 +205,7 @@ export function describeAssignments(
       expect(await known(user)).toMatchObject({ hasNode: true });
     });
 
-    it('a node that is removed has no users, also when one of its address is added again', async () => {
+    it('removing a node invalidates its assignments, even if the URL is added again', async () => {
       const user = newUser();
       const { node } = await assign(user);
       expect(await store.removeNode(SERVICE, node)).toBe('removed');
@@ -215,7 +215,7 @@ export function describeAssignments(
       expect(await known(user)).toMatchObject({ hasNode: false });
     });
 
-    it('a user can be given a certain node, also a full one', async () => {
+    it('pins a user to a given node, even a full one', async () => {
       const user = newUser();
       const { node } = await assign(user);
       const other = String(nodes.find((one) => one !== node));
@@ -228,7 +228,7 @@ export function describeAssignments(
       expect(await store.assignUser(user, nowhere)).toEqual({ outcome: 'unknown-node' });
     });
 
-    it('a retired user stays so, with a generation that no `number` can hold', async () => {
+    it('retires a user permanently, with a generation above 2^53', async () => {
       const user = newUser();
       await assign(user);
       for (const _time of ['first', 'again']) expect(await store.retireUser(user.email)).toBe('retired');
@@ -238,13 +238,13 @@ export function describeAssignments(
       expect(await store.unassignUser(user)).toBe('unknown-user');
     });
 
-    it('nobody is retired by an address that nobody has', async () => {
+    it('retiring an unknown user has no effect', async () => {
       const user = newUser();
       expect(await store.retireUser(user.email)).toBe('unknown-user');
       expect(await confirmed(user)).toBeUndefined();
     });
 
-    it('credentials older than a password are ended, and what is newer stays', async () => {
+    it('revokes credentials below a generation, and never lowers the generation', async () => {
       const user = newUser();
       await assign(user);
       await store.endOlderCredentials(user.email, { generation: 99 });
@@ -253,7 +253,7 @@ export function describeAssignments(
       expect(await known(user)).toMatchObject({ generation: 98n });
     });
 
-    it('credentials end also of a user who is off the node, by a password set or for good', async () => {
+    it('revokes the credentials of unassigned users too', async () => {
       const [changed, deleted] = [newUser(), newUser()];
       for (const user of [changed, deleted]) {
         await assign(user);
@@ -265,7 +265,7 @@ export function describeAssignments(
       expect(await known(deleted)).toMatchObject({ generation: RETIRED_GENERATION });
     });
 
-    it('a node has the load of its users, once, whatever is forgotten twice, and a recount finds the same', async () => {
+    it('keeps the load correct after a duplicate purge and a recount', async () => {
       const users = [newUser(), newUser(), newUser()];
       const node = String(nodes[0]);
       await store.updateNode(SERVICE, { node: String(nodes[1]), closed: true });
@@ -282,7 +282,7 @@ export function describeAssignments(
       expect((await store.nodesOf(SERVICE)).find((one) => one.node === node)?.load).toBe(2);
     });
 
-    it('users are taken off a node one by one, or all of them in parts', async () => {
+    it('unassigns users individually or in pages', async () => {
       const users = Array.from({ length: 5 }, newUser);
       const node = String(nodes[0]);
       await store.updateNode(SERVICE, { node: String(nodes[1]), closed: true });
@@ -299,7 +299,7 @@ export function describeAssignments(
       for (const user of users) expect(await known(user)).toMatchObject({ hasNode: false });
     });
 
-    it('data that a user left are listed once they are old, and forgotten one by one', async () => {
+    it('lists obsolete data by age, and removes purged entries', async () => {
       const user = newUser();
       const first = await assign(user);
       const second = await assign(user, claims(11, 'bb'));
@@ -317,7 +317,7 @@ export function describeAssignments(
       expect(await listed(Date.now() + HOUR_MS)).toEqual([]);
     });
 
-    it('whose data are forgotten is known still: retired for good, or with the credentials and client states that are over', async () => {
+    it('remembers retirement, credentials and old client states after a purge', async () => {
       const [retired, moved] = [newUser(), newUser()];
       await assign(retired);
       await store.retireUser(retired.email);
@@ -331,7 +331,7 @@ export function describeAssignments(
       expect(await assign(moved, claims(11, 'bb'))).toMatchObject({ hasNode: true });
     });
 
-    it('data are listed in parts, each from where the one before ended', async () => {
+    it('pages through the purge queue by cursor', async () => {
       const users = Array.from({ length: 5 }, newUser);
       for (const user of users) await assign(user);
       for (const user of users) await store.unassignUser(user);

@@ -1,9 +1,9 @@
-/** Every store against the one suite. */
+/** Runs the command-level conformance suites on SQLite. */
 
 import { openStoreFixture } from '../support/store-fixture.ts';
 import { describeStoreConformance } from './conformance.ts';
 import { describeDeviceCommands } from './device-command-conformance.ts';
 
-describeStoreConformance('the embedded store', () => openStoreFixture());
-describeDeviceCommands('the embedded store', () => openStoreFixture());
-describeStoreConformance('the embedded store behind a dbwriter', () => openStoreFixture({ remote: true }));
+describeStoreConformance('SQLite', () => openStoreFixture());
+describeDeviceCommands('SQLite', () => openStoreFixture());
+describeStoreConformance('SQLite behind a dbwriter', () => openStoreFixture({ remote: true }));

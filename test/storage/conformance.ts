@@ -1,4 +1,4 @@
-/** What any store must hold, driven by the commands that services use: one suite for every store, in process and through a dbwriter. */
+/** Command-level conformance suite. It runs on every store, both in process and through a dbwriter. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { storedTokenId } from '../../app/accounts/sealing.ts';
@@ -20,7 +20,7 @@ export function describeStoreConformance(
   const orLost = toleratingLostAnswers(options);
   describe(name, () => {
     let fixture: StoreFixture;
-    /** As it is typed, and normalized. */
+    /** The email as typed, and its normalized form. */
     let email: string;
     let normalized: string;
     beforeEach(async () => {
@@ -103,14 +103,14 @@ export function describeStoreConformance(
     const outcomes = (all: readonly { outcome: string }[]) => all.map(({ outcome }) => outcome).sort();
     const kinds = async () => (await fixture.store.eventsAfter(undefined, 100)).map(({ kind }) => kind);
 
-    test('of parallel sign-ups with one verified e-mail exactly one account comes to be', async () => {
+    test('concurrent verified sign-ups with one email create exactly one account', async () => {
       const password = await stretched('secret');
       const input = { email, password, preVerified: true, wantsKeys: false, mail: {}, request: CONTEXT };
       const all = await racing(() => fixture.writer.createAccount(input));
       expect(outcomes(all)).toEqual(['created', ...Array.from({ length: RACERS - 1 }, () => 'email-taken')].sort());
     });
 
-    test('of parallel sign-ups over one unverified account at most one lives, and its sessions alone', async () => {
+    test('concurrent sign-ups over an unverified account leave one account with valid sessions', async () => {
       await create({ preVerified: false });
       const password = await stretched('other');
       const all = await racing(() =>
@@ -134,7 +134,7 @@ export function describeStoreConformance(
       expect(alive.filter(({ live }) => live !== undefined).map(({ uid }) => uid)).toEqual([account?.uid]);
     });
 
-    it('the new account over an unverified one is another one, and the old tokens are dead', async () => {
+    it('replacing an unverified account assigns a new uid and revokes the old tokens', async () => {
       const first = await create({ preVerified: false });
       const second = await create({ preVerified: false });
       expect(second.uid).not.toBe(first.uid);
@@ -143,7 +143,7 @@ export function describeStoreConformance(
       expect(await fixture.reader.accountByUid(first.uid, CONTEXT)).toBeUndefined();
     });
 
-    it('the new account over an unverified one has a higher generation, also when the clock went back', async () => {
+    it('replacing an unverified account raises the generation, even if the clock went back', async () => {
       await create({ preVerified: false });
       const before = await fixture.reader.accountByEmail(normalized, CONTEXT);
       fixture.clock.now -= 60_000;
@@ -154,7 +154,7 @@ export function describeStoreConformance(
       expect(await sessionOf(session.sessionToken)).toBeDefined();
     });
 
-    test('a sign-up over an unverified account and the verification of that account cannot both win', async () => {
+    test('replacing and verifying the same account cannot both succeed', async () => {
       const race = async (contested: string) => {
         const first = await create({ email: contested, preVerified: false });
         const mail = fixture.mails.at(-1);
@@ -186,7 +186,7 @@ export function describeStoreConformance(
       for (let round = 0; round < 5; round += 1) await race(emailOf(`round${round}`));
     });
 
-    test('of parallel uses of one password change token exactly one sets a password, and that one is stored', async () => {
+    test('exactly one concurrent use of a password change token sets its password', async () => {
       await create();
       const { passwordChangeToken } = await startChange();
       const all = await racing((index) => finishChange(passwordChangeToken, `new ${index}`));
@@ -196,7 +196,7 @@ export function describeStoreConformance(
       expect((await login(`new ${(winner + 1) % RACERS}`)).outcome).toBe('wrong-password');
     });
 
-    test('a change and a reset at once: exactly one sets the password', async () => {
+    test('exactly one of a concurrent password change and reset succeeds', async () => {
       await create();
       const { passwordChangeToken } = await startChange();
       const { token, code } = await forgot();
@@ -209,7 +209,7 @@ export function describeStoreConformance(
       expect(outcomes(all)).toEqual(['invalid-token', 'password-set']);
     });
 
-    it('a password set raises the generation even when the clock went back, and every older token is dead', async () => {
+    it('a password change raises the generation and revokes older tokens, even if the clock went back', async () => {
       const created = await create();
       const { passwordChangeToken, keyFetchToken } = await startChange();
       const before = await fixture.reader.accountByEmail(normalized, CONTEXT);
@@ -223,7 +223,7 @@ export function describeStoreConformance(
       expect((await finishChange(passwordChangeToken, 'again')).outcome).toBe('invalid-token');
     });
 
-    it('a reset gives new keys a new time, a session of the new generation, and clears the old ones', async () => {
+    it('a reset updates keysChangedAt, issues a new session and revokes the old ones', async () => {
       const created = await create();
       const before = await fixture.reader.accountByEmail(normalized, CONTEXT);
       fixture.clock.now += 5000;
@@ -240,20 +240,20 @@ export function describeStoreConformance(
       expect((await fetchKeys(set.session?.keyFetchToken ?? '')).outcome).toBe('keys');
     });
 
-    test('of parallel fetches with one key fetch token exactly one gets the keys', async () => {
+    test('exactly one concurrent use of a key fetch token gets the keys', async () => {
       const { session } = await create();
       const all = await racing(() => fetchKeys(session.keyFetchToken ?? ''));
       expect(outcomes(all)).toEqual([...Array.from({ length: RACERS - 1 }, () => 'invalid-token'), 'keys']);
     });
 
-    it('the key fetch token of an unverified account stays', async () => {
+    it('a key fetch token is not consumed while the account is unverified', async () => {
       const { session, uid } = await create({ preVerified: false });
       expect((await fetchKeys(session.keyFetchToken ?? '')).outcome).toBe('unverified-account');
       await fixture.store.markVerified({ uid, normalizedEmail: normalized }, { unlock: false, events: [] });
       expect((await fetchKeys(session.keyFetchToken ?? '')).outcome).toBe('keys');
     });
 
-    test('parallel wrong codes are all counted: the tries reach 0, and the right code still works', async () => {
+    test('concurrent wrong codes count the tries down to 0, and the correct code still works', async () => {
       await create();
       const { token, code } = await forgot();
       const all = await racing(() => verifyForgot(token, '00'.repeat(16)));
@@ -262,7 +262,7 @@ export function describeStoreConformance(
       expect((await verifyForgot(token, code)).outcome).toBe('verified');
     });
 
-    test('of parallel right codes exactly one gets a reset token', async () => {
+    test('exactly one concurrent use of the correct code gets a reset token', async () => {
       await create();
       const { token, code } = await forgot();
       const all = await racing(() => verifyForgot(token, code));
@@ -277,7 +277,7 @@ export function describeStoreConformance(
       expect((await verifyForgot(second.token, second.code)).outcome).toBe('verified');
     });
 
-    it('a token is refused when its time is over', async () => {
+    it('rejects expired tokens', async () => {
       await create();
       const { token, code } = await forgot();
       const { passwordChangeToken } = await startChange();
@@ -287,7 +287,7 @@ export function describeStoreConformance(
       expect((await verifyForgot(token, code)).outcome).toBe('invalid-token');
     });
 
-    test('of parallel registrations on one session exactly one device comes to be', async () => {
+    test('concurrent registrations on one session create exactly one device', async () => {
       const { session, uid } = await create();
       const proof = proofOf('sessionToken', session.sessionToken, 'POST', '/v1/account/device');
       const all = await racing((index) =>
@@ -297,7 +297,7 @@ export function describeStoreConformance(
       expect(await fixture.reader.devicesOf({ uid, normalizedEmail: normalized })).toHaveLength(1);
     });
 
-    it('a device that moves to another session leaves the old one free', async () => {
+    it('moving a device frees its old session', async () => {
       const { session, uid } = await create();
       const second = await login();
       if (second.outcome !== 'session') throw new Error(second.outcome);
@@ -327,7 +327,7 @@ export function describeStoreConformance(
       expect((await put(session.sessionToken, { id: 'ab'.repeat(16), name: 'three' })).outcome).toBe('unknown-device');
     });
 
-    it('a destroyed device takes its session along, and a destroyed session its device', async () => {
+    it('destroying a device revokes its session, and vice versa', async () => {
       const { session, uid } = await create();
       const second = await login();
       if (second.outcome !== 'session') throw new Error(second.outcome);
@@ -354,7 +354,7 @@ export function describeStoreConformance(
       expect(await fixture.reader.devicesOf({ uid, normalizedEmail: normalized })).toEqual([]);
     });
 
-    it('a destroyed session stays dead, whatever touches it later', async () => {
+    it('a later touch does not restore a revoked session', async () => {
       const { session } = await create();
       const proof = proofOf('sessionToken', session.sessionToken, 'POST', '/v1/session/destroy');
       expect((await fixture.writer.destroySession({ proof, request: CONTEXT })).outcome).toBe('destroyed');
@@ -367,7 +367,7 @@ export function describeStoreConformance(
       expect(await sessionOf(session.sessionToken)).toBeUndefined();
     });
 
-    it('one session ends another of the same account, and none of another', async () => {
+    it('a session can revoke only sessions of its own account', async () => {
       const { session } = await create();
       const stranger = await create({ email: emailOf('stranger') });
       const second = await login();
@@ -383,7 +383,7 @@ export function describeStoreConformance(
       expect(await sessionOf(session.sessionToken)).toBeDefined();
     });
 
-    it('a deleted account cannot be read, its e-mail is free, and its tokens are dead', async () => {
+    it('deleting an account hides it, frees its email and revokes its tokens', async () => {
       const { session, uid } = await create();
       expect((await fixture.writer.destroyAccount(await evidence('wrong'))).outcome).toBe('wrong-password');
       expect((await fixture.writer.destroyAccount(await evidence())).outcome).toBe('destroyed');
@@ -397,7 +397,7 @@ export function describeStoreConformance(
       expect((await create()).uid).not.toBe(uid);
     });
 
-    it('only a session that is used, or held by a device, outlives the idle time', async () => {
+    it('an idle session expires unless it has a device', async () => {
       const idle = await create();
       const used = await login();
       const held = await login();
@@ -413,7 +413,7 @@ export function describeStoreConformance(
       expect(await sessionOf(held.session.sessionToken)).toBeDefined();
     });
 
-    it('events tell what happened, in order, once, and can be read on from a cursor', async () => {
+    it('emits events once and in order, and resumes from a cursor', async () => {
       await create({ mail: { service: 'sync' } });
       const { passwordChangeToken } = await startChange();
       await racing((index) => finishChange(passwordChangeToken, `new ${index}`));
@@ -426,7 +426,7 @@ export function describeStoreConformance(
       expect(await kinds()).toEqual(['verified', 'login', 'passwordChange', 'verified']);
     });
 
-    it('a step that did not happen tells no event', async () => {
+    it('emits no event for a rejected command', async () => {
       await create();
       const password = await stretched('x');
       await fixture.writer.createAccount({

@@ -1,4 +1,4 @@
-/** What any store must hold about messages that wait for a device: as single steps, and as devices are given them. */
+/** Conformance suite for device message queues, at the store and command levels. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../app/storage/commands/session-commands.ts';
@@ -16,7 +16,7 @@ export function describeDeviceCommands(
   const it = stepTest(options);
   describe(`${name}: messages between devices`, () => {
     let fixture: StoreFixture;
-    /** No step asks whether there is such a device. */
+    /** The store operations do not check that the device exists. */
     let device: { readonly uid: string; readonly id: string };
     beforeEach(async () => {
       freshRecords();
@@ -44,7 +44,7 @@ export function describeDeviceCommands(
     const settle = (settled: { given?: readonly number[]; seen?: readonly number[] }) =>
       fixture.store.acknowledgeDeviceCommands(device, { given: [], seen: [], givenAt: BIRTH + 9, ...settled });
 
-    it('they wait in the order in which they were sent, whole, for the one device that they are for', async () => {
+    it('queues messages in order, separately for each device', async () => {
       const sender = hexOf(0xd0, 2, 16);
       const first = await add(1);
       await add(1, { ...device, id: sender });
@@ -56,13 +56,13 @@ export function describeDeviceCommands(
       ]);
     });
 
-    test('of parallel senders each one has an index of its own, and nothing is lost', async () => {
+    test('stores every concurrent message under a unique index', async () => {
       const indices = await racing(add);
       expect(await waiting()).toEqual(indices.sort((left, right) => left - right));
       expect(new Set(indices).size).toBe(indices.length);
     });
 
-    it('so many wait for a device, and a further one is refused until one of them was seen', async () => {
+    it('rejects messages beyond the limit until one is acknowledged', async () => {
       const indices: number[] = [];
       for (let number = 0; number < DEVICE_COMMANDS_MAX; number += 1) indices.push(await add(number));
       expect(await fixture.store.addDeviceCommand(messageOf(DEVICE_COMMANDS_MAX))).toBeUndefined();
@@ -72,7 +72,7 @@ export function describeDeviceCommands(
       expect(await waiting()).toHaveLength(DEVICE_COMMANDS_MAX);
     });
 
-    it('long ones are kept whole, and fill the queue sooner', async () => {
+    it('stores large messages intact and applies the size limit', async () => {
       const payload = 'x'.repeat(DEVICE_COMMAND_CHARACTERS_MAX);
       const put = (number: number) => fixture.store.addDeviceCommand({ ...messageOf(number), payload });
       const room = Math.ceil(DEVICE_QUEUE_CHARACTERS_MAX / payload.length);
@@ -82,7 +82,7 @@ export function describeDeviceCommands(
       expect(kept.map((one) => one.payload === payload)).toEqual(Array(room).fill(true));
     });
 
-    it('one that was given waits on until it was seen, and is not brought back by who gives it late', async () => {
+    it('keeps a delivered message until it is acknowledged, and a late delivery does not restore it', async () => {
       const [first, second] = [await add(1), await add(2)];
       await settle({ given: [first] });
       const givenAt = async () => (await fixture.store.deviceCommands(device)).map((one) => one.givenAt);
@@ -120,12 +120,12 @@ export function describeDeviceCommands(
       return { to: { uid: created.uid, id: put.id }, take };
     };
 
-    it('a device is given each until it asks from behind it; one that arrives late is given all the same', async () => {
+    it('redelivers messages until the device reads past them, and still delivers late arrivals', async () => {
       const { to, take } = await createDevice();
       const [first, second, third] = [await add(1, to), await add(2, to), await add(3, to)];
       expect(await take(0, 2)).toEqual({ indices: [first, second], areAll: false });
       expect(await take(0, 2)).toEqual({ indices: [first, second], areAll: false });
-      // It has seen the first; the third, which it was never given, counts as late.
+      // The device has seen the earlier messages. The third was never delivered, so it counts as a late arrival.
       expect(await take(third + 1)).toEqual({ indices: [third], areAll: true });
       expect(await take(0)).toEqual({ indices: [third], areAll: true });
       expect(await take(third + 1)).toEqual({ indices: [], areAll: true });

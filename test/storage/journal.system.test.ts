@@ -1,4 +1,4 @@
-/** A journal gives back what was added to it, in a file and in a log group, and has no address. */
+/** Tests the journal on its file and CloudWatch Logs backends. */
 
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -39,7 +39,7 @@ async function all(place: string) {
 test.each([
   ['a file', `file:${folder}/both`],
   ['a log group', `${GROUPS}/journal`],
-])('%s has what two writers added, however old, without logins and addresses', async (_kind, place) => {
+])('%s returns the entries of two writers at any age, without logins or emails', async (_kind, place) => {
   expect(await all(place)).toEqual([]);
   const details = { email: 'me@example.org', generation: 7 };
   await openJournal(place).append(entriesOf([{ kind: 'login', uid, at: 1, details }]));
@@ -51,7 +51,7 @@ test.each([
   ]);
 });
 
-test('half a line of a writer that died hides nothing that comes after it', async () => {
+test('a truncated line does not hide later entries', async () => {
   appendFileSync(`${folder}/torn`, '{"kind":"del');
   await openJournal(`file:${folder}/torn`).append([{ kind: 'delete', uid, at: 3 }]);
   expect(await all(`file:${folder}/torn`)).toEqual([{ kind: 'delete', uid, at: 3 }]);
@@ -72,7 +72,7 @@ test.each([
   );
 });
 
-test('operators hear of a journal that is silent, or not there', async () => {
+test('reports a journal that is stale or missing', async () => {
   const now = Date.now();
   await openJournal(`file:${folder}/well`).append([{ kind: 'heartbeat', at: now - 300_000 }]);
   const journals = new Map(Object.entries({ a: `file:${folder}/well`, b: `file:${folder}/none`, c: `${GROUPS}/none` }));

@@ -1,4 +1,4 @@
-/** A store that is opened when it is first needed. */
+/** Tests lazy opening of a store, with retries and backoff. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
@@ -32,14 +32,14 @@ function make({ failures = 0, retryMsMax = 250 } = {}) {
   return { store, counts, clock, reasons };
 }
 
-test('it is opened by the first call, once, however many come at the same time', async () => {
+test('opens once on first use, even with concurrent callers', async () => {
   const { store, counts } = make();
   expect(counts.opened).toBe(0);
   expect(await Promise.all([1, 2, 3].map((value) => store.double(value)))).toEqual([2, 4, 6]);
   expect(counts.opened).toBe(1);
 });
 
-test('while it cannot be opened every call is refused, and not every call tries', async () => {
+test('rejects calls while opening fails, and retries only after the backoff', async () => {
   const { store, counts, clock } = make({ failures: 2 });
   await expect(store.double(1)).rejects.toThrow(StoreUnavailable);
   clock.now += 249;
@@ -52,7 +52,7 @@ test('while it cannot be opened every call is refused, and not every call tries'
   expect(await store.double(1)).toBe(2);
 });
 
-test('where opening costs others, each attempt that fails doubles the time before the next', async () => {
+test('doubles the backoff up to its cap', async () => {
   const { store, counts, clock } = make({ failures: 1000, retryMsMax: 1000 });
   const attemptsAt: number[] = [];
   for (clock.now = 0; clock.now < 5000; clock.now += 50) {
@@ -63,7 +63,7 @@ test('where opening costs others, each attempt that fails doubles the time befor
   expect(attemptsAt).toEqual([0, 250, 750, 1750, 2750, 3750, 4750]);
 });
 
-test('nobody waits longer than two seconds for a store that is being opened, and it is opened all the same', async () => {
+test('times out a call after two seconds, and keeps opening in the background', async () => {
   const { promise, resolve } = Promise.withResolvers<void>();
   const store = createLazyStore(
     async () => {
@@ -84,7 +84,7 @@ test('nobody waits longer than two seconds for a store that is being opened, and
   expect(await store.answer()).toBe(42);
 });
 
-test('what strangers may know of the reason comes with each refusal', async () => {
+test('includes the public reason in each error', async () => {
   const open = async (): Promise<{ answer(): Promise<void>; close(): Promise<void> }> => {
     throw new StoreUnavailable('10.0.0.1 is down', { publicReason: 'no ring node answers' });
   };
@@ -96,7 +96,7 @@ test('what strangers may know of the reason comes with each refusal', async () =
     });
 });
 
-test('why it cannot be opened is logged once a minute, however often it is tried, and not carried by each refusal', async () => {
+test('logs the cause once per minute, and does not attach it to errors', async () => {
   const { store, counts, clock, reasons } = make({ failures: 1000 });
   for (const time of [0, 250, 59_750, 60_000, 119_999]) {
     clock.now = time;
@@ -108,11 +108,11 @@ test('why it cannot be opened is logged once a minute, however often it is tried
   expect(reasons).toEqual(['no disk', 'no disk']);
 });
 
-test('what the open store throws comes through as it is', async () => {
+test("passes the open store's errors through unchanged", async () => {
   await expect(make().store.fail()).rejects.toThrow(RangeError);
 });
 
-test('closed, it is neither opened nor asked again', async () => {
+test('rejects calls and does not reopen after close', async () => {
   const { store, counts } = make();
   await store.double(1);
   await store.close();
@@ -124,7 +124,7 @@ test('closed, it is neither opened nor asked again', async () => {
   expect(unopened.counts).toEqual({ opened: 0, closed: 0 });
 });
 
-test('it is no promise: awaiting it opens nothing', async () => {
+test('is not thenable, so awaiting it does not open it', async () => {
   const { store, counts } = make();
   await store;
   expect(counts.opened).toBe(0);
@@ -133,28 +133,25 @@ test('it is no promise: awaiting it opens nothing', async () => {
 test.each([
   ['opens', async () => undefined],
   ['fails', () => Promise.reject(new Error('no ring'))],
-])(
-  'a service that starts waits for a first attempt that %s, also for longer than a request would',
-  async (_how, end) => {
-    let hasEnded = false;
-    const open = async () => {
-      await new Promise((resolve) => setTimeout(resolve, 20_100));
-      hasEnded = true;
-      await end();
-      return { ping: async () => undefined, close: async () => undefined };
-    };
-    const store = createLazyStore(open, { now: Date.now, log: pino({ enabled: false }) });
-    await withFakeTimers(async (advance) => {
-      const starting = openAtStart(store).then(() => hasEnded);
-      for (let wait = 0; wait < 10; wait += 1) await advance(2000);
-      await advance(100);
-      expect(await starting).toBe(true);
-    });
-    await store.close();
-  },
-);
+])('openAtStart waits beyond the request timeout for a first attempt that %s', async (_how, end) => {
+  let hasEnded = false;
+  const open = async () => {
+    await new Promise((resolve) => setTimeout(resolve, 20_100));
+    hasEnded = true;
+    await end();
+    return { ping: async () => undefined, close: async () => undefined };
+  };
+  const store = createLazyStore(open, { now: Date.now, log: pino({ enabled: false }) });
+  await withFakeTimers(async (advance) => {
+    const starting = openAtStart(store).then(() => hasEnded);
+    for (let wait = 0; wait < 10; wait += 1) await advance(2000);
+    await advance(100);
+    expect(await starting).toBe(true);
+  });
+  await store.close();
+});
 
-test('a service that began without its store opens it as soon as it is there, though nobody asks, and then leaves it alone', async () => {
+test('openAtStart retries in the background until the store opens, and then stops', async () => {
   const counts = { attempts: 0, pings: 0 };
   const open = async () => {
     counts.attempts += 1;

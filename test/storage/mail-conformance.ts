@@ -1,4 +1,4 @@
-/** What any store must hold as a queue of mails. */
+/** Conformance suite for the email queue. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type MailStore, minuteOf, type QueuedMail } from '../../app/storage/mail-ports.ts';
@@ -10,7 +10,7 @@ const MINUTE_MS = 60_000;
 const MANY = { waitingMax: 1000 };
 
 export function describeMailSteps(name: string, open: () => Promise<OpenedStore>): void {
-  describe(`${name}: mails`, () => {
+  describe(`${name}: email queue`, () => {
     let opened: OpenedStore;
     let store: AccountStore;
     beforeEach(async () => {
@@ -35,7 +35,7 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
       return mail;
     };
 
-    test('a mail waits in the minute in which it was taken, until it has left', async () => {
+    test('lists an email under its enqueue minute until it is sent', async () => {
       const mail = await add(mailOf(1));
       const later = await add(mailOf(2, { takenAt: BIRTH + MINUTE_MS }));
       expect(await waiting(mail)).toEqual([mail]);
@@ -45,7 +45,7 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
       expect(await waiting(later)).toEqual([later]);
     });
 
-    test('those of a minute are read on from the last one, also past those that left', async () => {
+    test("pages through a minute's emails, skipping sent ones", async () => {
       const all: QueuedMail[] = [];
       for (let number = 1; number <= 9; number += 1) all.push(await add(mailOf(number)));
       for (const mail of all.slice(1, 6)) await store.endMail(mail);
@@ -55,7 +55,7 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
       expect(await waiting(mailOf(1), { after: all.at(-1)?.id ?? '' })).toEqual([]);
     });
 
-    test("of each kind an account's newest waits alone, and an older one neither ends nor fails it", async () => {
+    test('keeps only the newest email per account and kind, unaffected by the results of older ones', async () => {
       const old = await add(mailOf(1));
       const other = await add(mailOf(1, { id: hexOf(0xe0, 3, 16), kind: 'password-changed' }));
       const newest = await add(mailOf(1, { id: hexOf(0xe0, 2, 16), sealed: 'a.02' }));
@@ -65,7 +65,7 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
       expect(await store.mailFailedAt(newest)).toBeUndefined();
     });
 
-    test('of the newest it is known when it was last tried in vain, until it leaves or another has its place', async () => {
+    test('reports the last failure until the email is sent or replaced', async () => {
       const mail = await add(mailOf(1));
       expect(await store.mailFailedAt(mail)).toBeUndefined();
       for (const failedAt of [BIRTH + 1, BIRTH + 2]) await store.failMail(mail, { failedAt, isLast: false });
@@ -86,7 +86,7 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
       const mailAt = (number: number, kind: string, changes: Partial<QueuedMail> = {}) =>
         mailOf(number, { kind, takenAt: BIRTH + number, ...changes });
 
-      test('the oldest confirmation of a sign-up loses its place to a newer mail, and has failed', async () => {
+      test('drops the oldest sign-up confirmation and marks it as failed', async () => {
         const reset = mailAt(1, 'reset-password');
         const [oldest, other] = [mailAt(2, 'verify-email'), mailAt(3, 'verify-email')];
         for (const mail of [reset, oldest, other]) expect(await store.addMail(mail, full)).toBeUndefined();
@@ -98,7 +98,7 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
         expect(await waiting(reset)).toEqual([reset, next, last]);
       });
 
-      test('where none waits, a mail has no place, but is known to have failed until it leaves all the same', async () => {
+      test('drops the new email if no confirmation is queued, and marks it as failed until it is sent', async () => {
         const resets = [1, 2, 3].map((number) => mailAt(number, 'reset-password'));
         for (const mail of resets) await store.addMail(mail, full);
         const next = mailAt(4, 'verify-email');
@@ -109,7 +109,7 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
         expect(await store.mailFailedAt(next)).toBeUndefined();
       });
 
-      test("a mail takes the place of its account's older one of its kind, and that of one that left", async () => {
+      test('reuses the slot of a replaced or sent email', async () => {
         const resets = [1, 2, 3].map((number) => mailAt(number, 'reset-password'));
         for (const mail of resets) await store.addMail(mail, full);
         const newest = mailAt(1, 'reset-password', { id: hexOf(0xe0, 4, 16), takenAt: BIRTH + 4 });

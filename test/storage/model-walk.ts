@@ -1,4 +1,4 @@
-/** Whatever steps are taken in whatever order, a store answers as the model does, and lets the same things be used. */
+/** Model-based test: a store must match the reference model on random operation sequences. */
 
 import { expect } from '@jest/globals';
 import fc from 'fast-check';
@@ -24,12 +24,13 @@ import {
 } from './records.ts';
 
 const STEPS_MAX = 40;
-/** So few that accounts meet. */
+/** Few emails, so that accounts collide. */
 const EMAILS = 2;
 
 /**
- * Takes so many random walks, and compares each answer on the way and all that can be used at its end.
- * @param open gives the store of a walk: a new one, or one that has seen others. @throws Error with the seed of a walk that was answered otherwise
+ * Runs random sequences, and compares every result and the final usable state.
+ * @param open returns the store for a run, which may be reused.
+ * @throws Error with the seed of a failing run.
  */
 export async function expectAsModel(open: () => AccountStore, { runs }: { runs: number }): Promise<void> {
   await fc.assert(
@@ -50,7 +51,7 @@ export async function expectAsModel(open: () => AccountStore, { runs }: { runs: 
 type Model = ReturnType<typeof createModelStore>;
 type Take = (subject: Model) => Promise<unknown>;
 
-/** What the steps of one run have made, dead or alive: later steps pick from it. */
+/** The records created so far, including revoked ones. Later operations pick from them. */
 interface World {
   made: number;
   readonly accounts: SealedAccountRecord[];
@@ -79,15 +80,15 @@ const make = <Value>(list: Value[], value: Value): Value => {
 const emailNumber = (number: number) => emailOf(`meeting${number % EMAILS}`);
 
 /**
- * The generation that a token of an account would be born with. The model kills what a password set finds; the store refuses what is
- * of another generation: they agree on tokens that are born as they are in life, of an account that is there.
+ * Returns the generation for a new token, or undefined if the account is gone. The model revokes tokens eagerly and a
+ * store compares generations, so they agree only on tokens issued for a live account at its current generation.
  */
 const generationOf = async (subject: Model, { uid, normalizedEmail }: SealedAccountRecord) => {
   const account = await subject.accountByEmail(normalizedEmail, REQUESTER);
   return account?.uid === uid ? account.generation : undefined;
 };
 
-/** Steps by name: each chooses from the world, may add to it, and says what is to be done with any store. */
+/** Operation generators. Each picks or adds records, and returns an action to run on both stores. */
 const STEPS: Readonly<Record<string, (world: World, choice: Choice) => Take>> = {
   createAccount: (world, { first, second, flag, at }) => {
     const normalizedEmail = emailNumber(first);
@@ -130,7 +131,7 @@ const STEPS: Readonly<Record<string, (world: World, choice: Choice) => Take>> = 
     const session = pick(world.sessions, first);
     if (session === undefined) return none;
     const device = make(world.devices, deviceOf(fresh(world), session));
-    // Commands act for sessions that live.
+    // Commands call this only for live sessions.
     return async (subject) => ((await isLive(subject, session)) ? subject.registerDevice(device) : undefined);
   },
   updateDevice: (world, { first, second, at }) => {
@@ -177,7 +178,7 @@ async function isLive(subject: Model, session: SessionRecord): Promise<boolean> 
   return (await live(subject, session)) !== undefined;
 }
 
-/** What can be used. */
+/** Collects the usable accounts, sessions, devices and tokens. */
 async function holdings(subject: Model, { accounts, sessions, tokens }: World) {
   const emails = Array.from({ length: EMAILS }, (_, number) => emailNumber(number));
   return {

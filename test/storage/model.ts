@@ -1,4 +1,4 @@
-/** A store as simple as can be, to hold real ones against: maps, and none of their cares. */
+/** The reference model for stores: plain maps, without concurrency or failures. */
 
 import type { AccountStore } from '../../app/storage/ports.ts';
 import type { OneTimeTokenRecord, SealedAccountRecord, SessionRecord } from '../../app/storage/records.ts';

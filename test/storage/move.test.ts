@@ -1,4 +1,4 @@
-/** Users and their storage node follow a server to another name, on every store. */
+/** Tests on every store that users and their storage node are renamed when the server's host name changes. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { RETIRED_GENERATION } from '../../app/assignments/decide-user.ts';

@@ -1,4 +1,4 @@
-/** Services whose settings name a ring that is not there: they start, stay up, answer 503, and say why and what to do. */
+/** Tests that services start without Cassandra, respond with 503, and log the cause and the fix. */
 
 import type { ChildProcess } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -8,9 +8,9 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { LOST_NODES, LOST_PORT, prepareWithoutRing, startWithoutRing } from '../support/without-ring.ts';
 
 const START_MS = 120_000;
-const REASON = `no ring node of us-east-1 answers: ${LOST_NODES.map((node) => `${node} down (connect ECONNREFUSED ${node}:${LOST_PORT})`).join(', ')}`;
+const REASON = `no Cassandra node responds in us-east-1: ${LOST_NODES.map((node) => `${node} down (connect ECONNREFUSED ${node}:${LOST_PORT})`).join(', ')}`;
 const REMEDY =
-  'start the ring; if it is up, CASSANDRA_CONTACT_POINTS and CASSANDRA_PORT must name its nodes, and they must be reachable from here';
+  'start Cassandra; if it is running, check CASSANDRA_CONTACT_POINTS and CASSANDRA_PORT, and that the nodes are reachable from this host';
 
 let folder = '';
 const children: ChildProcess[] = [];
@@ -24,7 +24,7 @@ afterAll(async () => {
 });
 
 test.each([['dbwriter'], ['webhead']] as const)(
-  'a %s whose store is not there serves and says so, and its log has the reason once',
+  'a %s without its store stays up, fails its heartbeat and logs the cause once',
   async (role) => {
     const { child, url: listening } = startWithoutRing(role, folder);
     children.push(child);
@@ -39,11 +39,11 @@ test.each([['dbwriter'], ['webhead']] as const)(
     for (const probe of ['__lbheartbeat__', '__heartbeat__', '__heartbeat__', '__lbheartbeat__', '__version__'])
       statuses.push((await fetch(`${url}/${probe}`)).status);
     expect(statuses).toEqual([200, 503, 503, 200, 200]);
-    // Longer than an attempt to open is remembered: the next question makes another one.
+    // Wait out the backoff, so that the next request triggers another attempt.
     await new Promise((resolve) => setTimeout(resolve, 1100));
     const heartbeat = await fetch(`${url}/__heartbeat__`);
     expect(heartbeat.status).toBe(503);
-    // A webhead lacks its keysigner here too, and tells of whichever it hears first.
+    // The webhead has no keysigner here either, and reports whichever failure comes first.
     if (role === 'dbwriter')
       expect(await heartbeat.json()).toEqual({ reason: 'no ring node answers: see the log, and picl-idp doctor' });
     expect(child.exitCode).toBeNull();

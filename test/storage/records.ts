@@ -1,4 +1,4 @@
-/** Records for tests of stores: made by number, so that an expected value can be written down. */
+/** Record builders for store tests. Records are derived from a number, so that tests can write out expected values. */
 
 import { randomBytes } from 'node:crypto';
 import type {
@@ -10,32 +10,32 @@ import type {
   SessionRecord,
 } from '../../app/storage/records.ts';
 
-/** When everything in these tests is born, in ms. */
+/** The default creation time of all records, in epoch ms. */
 export const BIRTH = 1_700_000_000_000;
 
-/** For whom the tests ask. */
+/** The client on whose behalf tests read. */
 export const REQUESTER = { clientAddress: '192.0.2.1' };
 
 const SALT_BYTES = 5;
-/** In all that must differ from test to test. Until it is fresh it is the same in every process. */
+/** Makes keys unique per test. Its initial value is the same in every process. */
 let salt = '00'.repeat(SALT_BYTES);
 
-/** Makes the numbers of this test stand for records that no other test has: a store may be shared, and is not emptied between tests. */
+/** Picks a new salt. Stores may be shared and are not emptied, so each test needs unique records. */
 export function freshRecords(): void {
   salt = randomBytes(SALT_BYTES).toString('hex');
 }
 
-/** So many bytes of hex that hold a number, after a byte that tells kinds of value apart, and the test's salt. */
+/** Builds a hex value of `bytes` bytes from a kind byte, the salt and a number. */
 export function hexOf(kind: number, number: number, bytes: number): string {
   return kind.toString(16).padStart(2, '0') + salt + number.toString(16).padStart(2 * (bytes - 1 - SALT_BYTES), '0');
 }
 
-/** An e-mail of this test's own. */
+/** Returns an email unique to this test. */
 export function emailOf(name: string, domain = 'example.org'): string {
   return `${name}.${salt}@${domain}`;
 }
 
-/** The key of a counter of this test's own. */
+/** Returns a counter key unique to this test. */
 export function limitKeyOf(name: string): string {
   return `${name}.${salt}`;
 }
@@ -118,7 +118,7 @@ export function eventOf(kind: AccountEvent['kind'], { uid }: { uid: string }, at
   return { kind, uid, at, details: { email: 'person@example.org', deviceCount: 1, locale: null } };
 }
 
-/** What a password set would write. */
+/** Builds the fields of a password change. */
 export function passwordOf(number: number, generation: number) {
   return {
     generation,

@@ -1,4 +1,4 @@
-/** Who has a copy of the whole embedded store, byte for byte, has no usable token, no verifier, no key and no code. */
+/** Tests that a copy of the SQLite files contains no usable token, verifier, key or code. */
 
 import { readFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -17,7 +17,7 @@ beforeEach(async () => {
 });
 afterEach(() => fixture.close());
 
-test('the bytes of the store hold none of the secrets of an account, in whatever writing', async () => {
+test('the database files contain no account secret in any encoding', async () => {
   const { secrets, uid } = await liveWholeLife(fixture, EMAIL);
   expect(secrets.size).toBeGreaterThan(40);
   fixture.transport.gone = true;
@@ -28,12 +28,12 @@ test('the bytes of the store hold none of the secrets of an account, in whatever
   expect(await fixture.store.mailFailedAt({ uid, kind: 'reset-password' })).toBeDefined();
   const files = [file, `${file}-wal`];
   const dump = Buffer.concat(await Promise.all(files.map((path) => readFile(path))));
-  // What is there by right is found, so that the search can be believed.
+  // Positive control: a plaintext value must be found.
   expect(secretsIn(dump, new Map([['e-mail', Buffer.from(EMAIL)]]))).toEqual(['e-mail']);
   expect(secretsIn(dump, secrets)).toEqual([]);
 });
 
-test('a row opens neither with what the store holds beside it nor with the keys of another dbwriter', async () => {
+test('a row cannot be decrypted with stored values or with another keyring', async () => {
   const { uid, sessionToken } = await liveWholeLife(fixture, EMAIL);
   const tokenId = deriveToken('sessionToken', Buffer.from(sessionToken, 'hex')).tokenId.toString('hex');
   const found = await fixture.reader.sessionWithAccount(storedTokenId(tokenId), CONTEXT);

@@ -1,4 +1,4 @@
-/** The settings by which a role finds its store. */
+/** Tests the validation of store settings. */
 
 import { expect, test } from '@jest/globals';
 import * as z from 'zod';
@@ -31,11 +31,11 @@ const faultsOf = (environment: Settings): readonly string[] => {
   return [];
 };
 
-test('an embedded store is named by its file', () => {
+test('reads SQLite settings', () => {
   expect(storeOf('TEST', read(EMBEDDED))).toEqual({ STORE: 'sqlite', SQLITE_FILE: '/var/lib/accounts.sqlite' });
 });
 
-test('a ring is named by addresses of its nodes, its data centre and a login', () => {
+test('reads Cassandra settings and applies the defaults', () => {
   expect(storeOf('TEST', read(RING))).toEqual({
     STORE: 'cassandra',
     CASSANDRA_CONTACT_POINTS: ['10.20.64.10', '10.20.65.10', '10.20.66.10'],
@@ -49,13 +49,13 @@ test('a ring is named by addresses of its nodes, its data centre and a login', (
   });
 });
 
-test('MySQL is a store that this release does not carry, and says so', () => {
+test('explains that this release does not support MySQL', () => {
   expect(faultsOf({ TEST_STORE: 'mysql' })).toEqual([
     'TEST_STORE: got "mysql", allowed: sqlite or cassandra (mysql is not in this release)',
   ]);
 });
 
-test('each setting that a store lacks is named with the store', () => {
+test('reports each missing setting with the store that needs it', () => {
   expect(faultsOf({ TEST_STORE: 'sqlite' })).toEqual(['TEST_SQLITE_FILE: is needed by the store sqlite']);
   expect(faultsOf({ TEST_STORE: 'cassandra' })).toEqual([
     'TEST_CASSANDRA_CONTACT_POINTS: is needed by the store cassandra',
@@ -65,7 +65,7 @@ test('each setting that a store lacks is named with the store', () => {
   ]);
 });
 
-test("another store's settings are refused, and a secret's name among them is not shown", () => {
+test("rejects another store's settings without showing secret references", () => {
   expect(faultsOf({ ...RING, TEST_SQLITE_FILE: '/f' })).toEqual([
     'TEST_SQLITE_FILE: got "/f", allowed: none with the store cassandra',
   ]);
@@ -94,11 +94,11 @@ test.each([
   ['TEST_CASSANDRA_CONFIRMATIONS_MAX', '0', 'a whole number from 1 to 8192'],
   ['TEST_CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX', '10001', 'a whole number from 1 to 10000'],
   ['TEST_CASSANDRA_REQUEST_MS_MAX', '99', 'a whole number from 100 to 10000'],
-])('%s=%s is refused', (name, value, allowed) => {
+])('rejects %s=%s', (name, value, allowed) => {
   expect(faultsOf({ ...RING, [name]: value })).toEqual([`${name}: got "${value}", allowed: ${allowed}`]);
 });
 
-test('an unknown store and a file whose path is not absolute are named together', () => {
+test('reports an unknown store and a relative path together', () => {
   const faults = faultsOf({ TEST_STORE: 'redis', TEST_SQLITE_FILE: 'accounts.sqlite' });
   expect(faults).toHaveLength(2);
   expect(faults.join()).toMatch(/TEST_STORE: got "redis".*sqlite.*cassandra.*mysql.*TEST_SQLITE_FILE/);

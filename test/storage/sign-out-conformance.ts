@@ -1,4 +1,4 @@
-/** What a sign-out revokes and what it leaves, through the API, on any store. */
+/** Conformance suite for which credentials a sign-out revokes, tested through the API. */
 
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { storedBearerId } from '../../app/accounts/tokens.ts';
@@ -19,7 +19,7 @@ export function describeSignOut(name: string, open: () => Promise<StoreBacking>)
     let accounts: AccountsService;
     let user: SignedInClients;
     let store: AccountStore;
-    /** Replaces steps of the dbwriter's store for one test. */
+    /** Overrides operations of the dbwriter's store for one test. */
     let steps: Partial<AccountStore> = {};
     beforeAll(async () => {
       const backing = await open();
@@ -33,7 +33,7 @@ export function describeSignOut(name: string, open: () => Promise<StoreBacking>)
       user = await signUp(accounts);
     });
 
-    /** Runs an action just before the dbwriter's next call of a step. */
+    /** Runs an action just before the dbwriter next calls a store operation. */
     const interrupt = (step: 'createSession' | 'killSession', action: () => Promise<unknown>) => {
       const delayed = async (...parameters: unknown[]) => {
         steps = {};
@@ -170,7 +170,7 @@ export function describeSignOut(name: string, open: () => Promise<StoreBacking>)
       await until('both notices', () => isNotified(second.id) && isNotified(third.id));
     });
 
-    test('a further device that a session registers is an entry of its own', async () => {
+    test('an additional device that a session registers is listed separately', async () => {
       const phone = await user.signInPhone();
       accounts.fixture.clock.now += 1;
       const further = await user.refreshTokenFor(phone.session);
@@ -180,7 +180,7 @@ export function describeSignOut(name: string, open: () => Promise<StoreBacking>)
       expect(await user.valid(phone.refresh, further)).toEqual([true, false]);
     });
 
-    test('a client that removes a further device of its own stays signed in', async () => {
+    test('a client that removes its additional device stays signed in', async () => {
       const phone = await user.signInPhone();
       const further = await user.refreshTokenFor(phone.session);
       const id = await user.register(`Bearer ${further}`, 'Further');

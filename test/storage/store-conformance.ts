@@ -1,4 +1,4 @@
-/** What the single steps of any store must hold, above all when callers race: accounts. */
+/** Store-level conformance suite for accounts, including concurrent callers. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { liveOneTimeToken, liveSession } from '../../app/storage/live-tokens.ts';
@@ -18,7 +18,7 @@ import {
 } from './records.ts';
 import { type SuiteOptions, stepTest, toleratingLostAnswers } from './suite.ts';
 
-/** A store whose feed of events is the test's own; all else in it may be shared by all tests. */
+/** A store with a private event feed. Its other data may be shared between tests. */
 export interface OpenedStore {
   readonly store: AccountStore;
   close(): Promise<void>;
@@ -26,12 +26,12 @@ export interface OpenedStore {
 
 export const RACERS = 10;
 
-/** Starts so many callers of one thing at once. */
+/** Runs `RACERS` calls concurrently. */
 export function racing<Value>(start: (index: number) => Promise<Value>): Promise<Value[]> {
   return Promise.all(Array.from({ length: RACERS }, (_, index) => start(index)));
 }
 
-/** How often each answer was given. */
+/** Counts how often each outcome occurs. */
 export function countAnswers(answers: readonly string[]): Record<string, number> {
   const counts: Record<string, number> = {};
   for (const answer of answers) counts[answer] = (counts[answer] ?? 0) + 1;
@@ -80,7 +80,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect(await store.takeOneTimeToken('keyFetchToken', token.storedId, { deadAt: BIRTH })).toBe(false);
     };
 
-    it('an account is found by uid and by e-mail, and only its sealed record holds what is sealed', async () => {
+    it('finds an account by uid and email, with encrypted fields only in the sealed record', async () => {
       const account = await create(1);
       const { sealedSecrets, sealedEmailCode, sealedUnlockCode, ...readable } = account;
       expect(await store.accountByUid(account.uid, REQUESTER)).toEqual(readable);
@@ -90,7 +90,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect(await store.confirmedAccount(account, REQUESTER)).toEqual(account);
     });
 
-    it('an account that is not there is undefined, by either key', async () => {
+    it('returns undefined for an unknown uid or email', async () => {
       const account = await create(1);
       expect(await store.accountByUid('00'.repeat(16), REQUESTER)).toBeUndefined();
       expect(await store.accountByEmail(accountOf(2).normalizedEmail, REQUESTER)).toBeUndefined();
@@ -98,7 +98,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect(await store.confirmedAccount({ ...account, uid: '00'.repeat(16) }, REQUESTER)).toBeUndefined();
     });
 
-    test('of parallel creators of one e-mail exactly one gets it, and its account is the one that is read', async () => {
+    test('exactly one concurrent create gets an email, and only its account is readable', async () => {
       const answers = await racing((index) =>
         store.createAccount(accountOf(index, { normalizedEmail: emailOf('one') }), {
           replacesUid: undefined,
@@ -115,7 +115,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       }
     });
 
-    it('an unverified account dies when its e-mail is claimed anew, with all that it had', async () => {
+    it('replacing an unverified account removes it with its sessions, tokens and devices', async () => {
       const { account } = await createWhole(1);
       const next = accountOf(2, { normalizedEmail: account.normalizedEmail });
       expect(await store.createAccount(next, { replacesUid: account.uid, events: [] })).toBe('created');
@@ -123,7 +123,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect((await store.accountByEmail(account.normalizedEmail, REQUESTER))?.uid).toBe(next.uid);
     });
 
-    it('a verified account keeps its e-mail, whoever claims it', async () => {
+    it('never replaces a verified account', async () => {
       const { account, session } = await createWhole(1, { verified: true });
       const next = accountOf(2, { normalizedEmail: account.normalizedEmail });
       for (const replacesUid of [account.uid, undefined, '00'.repeat(16)]) {
@@ -137,7 +137,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect(await kinds()).toEqual([]);
     });
 
-    it('a claim that fails lets the account live that it was to replace', async () => {
+    it('a failed create leaves the account that it would have replaced intact', async () => {
       const { account, session } = await createWhole(1);
       const holder = await create(2);
       const next = accountOf(3, { normalizedEmail: holder.normalizedEmail });
@@ -146,7 +146,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect(await isLive(session.storedId)).toBe(true);
     });
 
-    test('of parallel claims over one unverified account exactly one wins', async () => {
+    test('exactly one concurrent replacement of an unverified account succeeds', async () => {
       const old = await create(99);
       const answers = await racing((index) =>
         store.createAccount(accountOf(index, { normalizedEmail: old.normalizedEmail }), {
@@ -160,7 +160,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       );
     });
 
-    test('of a claim over an unverified account and its verification exactly one wins, whichever comes first', async () => {
+    test('exactly one of a concurrent replacement and verification succeeds, in either order', async () => {
       for (let round = 0; round < 10; round += 1) {
         const old = await create(round);
         const next = accountOf(100 + round, { normalizedEmail: old.normalizedEmail });
@@ -183,7 +183,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       }
     });
 
-    it('a password set changes all that it decides at once, and nothing else', async () => {
+    it('setPassword updates all password fields and nothing else', async () => {
       const account = await create(1, { verified: true });
       const password = passwordOf(7, BIRTH + 5);
       const seen = { seenGeneration: BIRTH, password, events: [eventOf('reset', account)] };
@@ -192,7 +192,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect(await kinds()).toEqual(['reset']);
     });
 
-    test('of parallel password sets that saw one generation exactly one is stored, whole, with its event', async () => {
+    test('stores exactly one concurrent password change per generation, with its event', async () => {
       const account = await create(1);
       const answers = await racing((index) =>
         store.setPassword(account, {
@@ -209,7 +209,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect((await store.eventsAfter(undefined, 100)).map(({ at }) => at)).toEqual([BIRTH + winner]);
     });
 
-    it('a password set kills every older token and device; a session that is born late with the old generation is dead', async () => {
+    it('setPassword revokes older tokens and devices, including those created late with the old generation', async () => {
       const { account, session } = await createWhole(1);
       const set = { seenGeneration: BIRTH, password: passwordOf(1, BIRTH + 1), events: [] };
       expect(await store.setPassword(account, set)).toBe('set');
@@ -229,7 +229,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect(await isLive(fresh.storedId)).toBe(true);
     });
 
-    it('a password set of an account that is gone is refused, and tells nothing', async () => {
+    it('setPassword rejects a deleted account and emits no event', async () => {
       const account = await create(1);
       await store.deleteAccount(account, { deadAt: BIRTH, onlyUnverified: false, events: [] });
       const set = { seenGeneration: BIRTH, password: passwordOf(1, BIRTH + 1), events: [eventOf('reset', account)] };
@@ -238,7 +238,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect(await kinds()).toEqual([]);
     });
 
-    it('secrets are sealed anew only over those that were seen', async () => {
+    it('stores re-encrypted secrets only if the old ones are unchanged', async () => {
       const account = await create(1);
       await store.resealSecrets(account, { seen: 'a.00', sealedSecrets: 'b.11' });
       expect((await store.sealedAccountByUid(account.uid, REQUESTER))?.sealedSecrets).toBe(account.sealedSecrets);
@@ -246,7 +246,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect((await store.sealedAccountByUid(account.uid, REQUESTER))?.sealedSecrets).toBe('b.11');
     });
 
-    it('a spelling is remembered for the password that it was right for, and never comes over a later one', async () => {
+    it('stores an email spelling only for the current generation', async () => {
       const account = await create(1);
       const spelling = emailOf('PERSON1');
       await store.rememberSpelling(account, { generation: BIRTH, spelling });
@@ -255,7 +255,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
         ...account,
         ...remembered,
       });
-      // What is not said of a new password stays, and is of the generation before.
+      // A password change without a spelling keeps the previous generation's.
       const password = passwordOf(1, BIRTH + 1);
       await store.setPassword(account, { seenGeneration: BIRTH, password, events: [] });
       await store.rememberSpelling(account, { generation: BIRTH, spelling: emailOf('late') });
@@ -266,7 +266,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect(await store.sealedAccountByUid(account.uid, REQUESTER)).toEqual({ ...account, ...next });
     });
 
-    test('of parallel verifications exactly one is the first, and one event tells of it', async () => {
+    test('exactly one concurrent verification succeeds and emits an event', async () => {
       const account = await create(1);
       const answers = await racing(() =>
         store.markVerified(account, { unlock: false, events: [eventOf('verified', account)] }),
@@ -275,7 +275,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect(await kinds()).toEqual(['verified']);
     });
 
-    it('a verification unlocks only when it is to, also of an account that was verified before', async () => {
+    it('verification unlocks only on request, even if the account is already verified', async () => {
       const account = await create(1);
       const lock = { lockedAt: BIRTH, sealedUnlockCode: 'a.01' };
       await store.lockAccount(account, lock);
@@ -288,7 +288,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       });
     });
 
-    test('of parallel locks one holds, with its own code, and a lock is lifted as often as one likes', async () => {
+    test('exactly one concurrent lock stores its code, and unlocking is idempotent', async () => {
       const account = await create(1);
       const answers = await racing((index) =>
         store.lockAccount(account, { lockedAt: BIRTH + index, sealedUnlockCode: `a.0${index}` }),
@@ -302,14 +302,14 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect((await store.accountByUid(account.uid, REQUESTER))?.lockedAt).toBeNull();
     });
 
-    it('a locale is set where there is none, and never replaced', async () => {
+    it('sets a missing locale but never replaces one', async () => {
       const account = await create(1, { locale: null });
       await store.backfillLocale(account, 'pt-BR');
       await store.backfillLocale(account, 'en');
       expect((await store.accountByUid(account.uid, REQUESTER))?.locale).toBe('pt-BR');
     });
 
-    test('of parallel deletions one happens and is told; nothing can be read, and the e-mail is free', async () => {
+    test('exactly one concurrent deletion succeeds, emits an event and frees the email', async () => {
       const { account } = await createWhole(1, { verified: true });
       const options = { deadAt: BIRTH, onlyUnverified: false, events: [eventOf('delete', account)] };
       const answers = await racing(() => store.deleteAccount(account, options));
@@ -319,7 +319,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       await create(2, { normalizedEmail: account.normalizedEmail });
     });
 
-    it('nothing that comes late revives a deleted account', async () => {
+    it('late writes do not restore a deleted account', async () => {
       const { account, session } = await createWhole(1);
       await store.deleteAccount(account, { deadAt: BIRTH, onlyUnverified: false, events: [] });
       await store.touchSession(session.storedId, { lastAccessAt: BIRTH + 1, userAgent: 'late' });
@@ -337,7 +337,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect(await kinds()).toEqual([]);
     });
 
-    it('a deletion that is for unverified accounts spares a verified one', async () => {
+    it('onlyUnverified does not delete a verified account', async () => {
       const { account, session } = await createWhole(1, { verified: true });
       const options = { deadAt: BIRTH, onlyUnverified: true, events: [eventOf('delete', account)] };
       expect(await store.deleteAccount(account, options)).toBe('verified-account');

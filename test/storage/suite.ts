@@ -1,22 +1,22 @@
-/** What a suite for every store is told of one of them. */
+/** Options and helpers shared by the store conformance suites. */
 
 import { test } from '@jest/globals';
 import { StoreUnavailable } from '../../app/storage/errors.ts';
 
 export interface SuiteOptions {
-  /** A change may have been made, or not, though nobody could be told. */
+  /** Whether writes can time out with an unknown outcome. */
   readonly losesAnswers?: boolean;
-  /** Only callers who race: the rest is shown faster on a store that is held to this one. */
+  /** Runs only the concurrency tests. The others run faster on a simulator that is checked against this store. */
   readonly racesOnly?: boolean;
 }
 
-/** @returns what suites name `it`: `test` for what one caller does after the other. It does nothing where only races are wanted. */
+/** @returns the `test` function for sequential tests, which suites call `it`. With `racesOnly`, it is a no-op. */
 export function stepTest({ racesOnly = false }: SuiteOptions): typeof test {
   const leftOut = Object.assign(() => undefined, { each: () => () => undefined });
   return racesOnly ? (leftOut as unknown as typeof test) : test;
 }
 
-/** For a write that races with the end of its account: after a timeout, the row may no longer show whether it was applied. */
+/** For a write that races with account deletion: after a timeout, the row may no longer show whether it was applied. */
 export function toleratingLostAnswers({ losesAnswers = false }: SuiteOptions) {
   return <Answer>(asked: Promise<Answer>): Promise<Answer | 'lost'> =>
     asked.catch((error: unknown) => {

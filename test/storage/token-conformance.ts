@@ -1,4 +1,4 @@
-/** What the single steps of any store must hold: sessions, one-time tokens, devices, limits and events. */
+/** Store-level conformance suite for sessions, one-time tokens, devices, rate limits and events. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { liveOneTimeToken, liveSession } from '../../app/storage/live-tokens.ts';
@@ -50,7 +50,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
     };
     const die = { deadAt: BIRTH + 1 };
 
-    it('a session is read with its account as it stands', async () => {
+    it('reads a session with its account', async () => {
       const session = await createSession(1);
       const { sealedSecrets, sealedEmailCode, sealedUnlockCode, ...readable } = account;
       expect(await store.sessionWithAccount(session.storedId, REQUESTER)).toEqual({
@@ -60,7 +60,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect(await store.sessionWithAccount(hexOf(0xb0, 2, 32), REQUESTER)).toBeUndefined();
     });
 
-    it('a touch moves the time of use forward and never back', async () => {
+    it('a touch never moves lastAccessAt backwards', async () => {
       const { storedId } = await createSession(1);
       await store.touchSession(storedId, { lastAccessAt: BIRTH + 9, userAgent: null });
       await store.touchSession(storedId, { lastAccessAt: BIRTH + 8, userAgent: 'late' });
@@ -68,7 +68,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect(token).toMatchObject({ lastAccessAt: BIRTH + 9, userAgent: null });
     });
 
-    it('a touch records a token for Sync, which stays when the session is used for something else', async () => {
+    it('a touch without syncedAt keeps the stored value', async () => {
       const { storedId } = await createSession(1);
       await store.touchSession(storedId, { lastAccessAt: BIRTH + 1, userAgent: null, syncedAt: BIRTH + 1 });
       await store.touchSession(storedId, { lastAccessAt: BIRTH + 2, userAgent: null });
@@ -76,7 +76,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect(session).toMatchObject({ lastAccessAt: BIRTH + 2, syncedAt: BIRTH + 1 });
     });
 
-    test('a killed session stays dead, is killed as often as one likes, and takes its device along', async () => {
+    test('revoking a session is permanent and idempotent, and destroys its device', async () => {
       const { sessionStoredId: storedId } = await createDevice(1);
       await racing(() => store.killSession(storedId, die));
       await store.touchSession(storedId, { lastAccessAt: BIRTH + 9, userAgent: 'late' });
@@ -87,7 +87,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect(await store.devicesOf(account)).toEqual([]);
     });
 
-    it('the sessions of an account are listed newest first, with its refresh tokens, and without the dead', async () => {
+    it('lists live sessions and refresh tokens, newest first', async () => {
       const stranger = accountOf(2);
       await store.createAccount(stranger, { replacesUid: undefined, events: [] });
       await store.createSession(sessionOf(9, stranger), { normalizedEmail: stranger.normalizedEmail, events: [] });
@@ -106,7 +106,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       ]);
     });
 
-    it('of the sessions of an account so many are listed, the newest, and a dead one takes no place', async () => {
+    it('lists the newest SESSIONS_MAX sessions, not counting revoked ones', async () => {
       for (let number = 0; number < SESSIONS_MAX + RACERS; number += RACERS)
         await racing((index) => createSession(number + index, { createdAt: BIRTH + number + index }));
       const newest = sessionOf(SESSIONS_MAX + RACERS - 1, account);
@@ -116,7 +116,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
     });
 
     test.each(['keyFetchToken', 'passwordChangeToken', 'passwordForgotToken', 'accountResetToken'] as const)(
-      'of parallel takers of one %s exactly one gets it, and none by another kind',
+      'exactly one concurrent caller consumes a %s, and only with the correct kind',
       async (kind) => {
         const token = tokenOf(kind, 1, account);
         await store.createOneTimeToken(token, account);
@@ -132,7 +132,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
     );
 
     test.each(['passwordChangeToken', 'accountResetToken'] as const)(
-      'of parallel makers of one %s all but one find theirs dead',
+      'exactly one concurrently created %s stays valid',
       async (kind) => {
         await racing((index) => store.createOneTimeToken(tokenOf(kind, index, account), account));
         const live = await racing(async (index) =>
@@ -147,7 +147,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       },
     );
 
-    it('a token of one kind or account does not replace one of another, nor a key fetch or password forgot token another', async () => {
+    it('tokens of different kinds or accounts coexist, as do key fetch and password forgot tokens', async () => {
       const stranger = accountOf(2);
       await store.createAccount(stranger, { replacesUid: undefined, events: [] });
       const tokens = [
@@ -165,7 +165,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       for (const { kind, storedId } of tokens) expect(await store.takeOneTimeToken(kind, storedId, die)).toBe(true);
     });
 
-    test('of parallel wrong guesses as many count as there are tries, each once, and the token stays valid', async () => {
+    test('each concurrent wrong guess spends one try, and the token stays valid', async () => {
       const { kind, storedId } = tokenOf('passwordForgotToken', 1, account);
       await store.createOneTimeToken(tokenOf('passwordForgotToken', 1, account), account);
       const answers = await racing(() => store.spendTry(storedId));
@@ -177,7 +177,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect(await store.takeOneTimeToken(kind, storedId, die)).toBe(true);
     });
 
-    it('a wrong guess at a token that was used up or never was is not a try', async () => {
+    it('spendTry returns undefined for a used or unknown token', async () => {
       const { kind, storedId } = tokenOf('passwordForgotToken', 1, account);
       expect(await store.spendTry(storedId)).toBeUndefined();
       await store.createOneTimeToken(tokenOf('passwordForgotToken', 1, account), account);
@@ -185,7 +185,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect(await store.spendTry(storedId)).toBeUndefined();
     });
 
-    test('of parallel registrations on one session exactly one device comes to be, and the others learn which', async () => {
+    test("exactly one concurrent registration succeeds, and the others get the winner's id", async () => {
       const session = await createSession(1);
       const answers = await racing((index) => store.registerDevice(deviceOf(index, session)));
       const winner = deviceOf(
@@ -199,7 +199,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect((await store.sessionWithAccount(session.storedId, REQUESTER))?.token).toEqual(held);
     });
 
-    it('a device is refused by a session that is dead or unknown, new or known', async () => {
+    it('rejects registering or moving a device onto a revoked or unknown session', async () => {
       const device = await createDevice(1);
       const session = await createSession(2);
       await store.killSession(session.storedId, die);
@@ -212,7 +212,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect((await store.devicesOf(account)).map((found) => found.device)).toEqual([device]);
     });
 
-    it('an account has at most so many devices', async () => {
+    it('limits an account to DEVICES_MAX devices', async () => {
       for (let number = 0; number < DEVICES_MAX; number += RACERS)
         await racing((index) => createDevice(number + index));
       const session = await createSession(DEVICES_MAX);
@@ -220,7 +220,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect(await store.devicesOf(account)).toHaveLength(DEVICES_MAX);
     });
 
-    it('an update changes the members given, and moves the device to the session that asks', async () => {
+    it('an update changes the given fields and moves the device to the given session', async () => {
       const device = await createDevice(1);
       const session = await createSession(2);
       const { uid, id } = device;
@@ -231,7 +231,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect((await store.sessionWithAccount(session.storedId, REQUESTER))?.token.deviceId).toBe(id);
     });
 
-    test('of parallel updates of a device that name different members each is kept', async () => {
+    test('keeps all concurrent updates to different device fields', async () => {
       const { uid, id, sessionStoredId, ...device } = await createDevice(1);
       const changes = {
         name: 'renamed',
@@ -250,7 +250,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect(found?.device).toEqual({ uid, id, sessionStoredId, ...device, ...changes });
     });
 
-    it('an update of an unknown or a foreign device, or onto a session that has another, changes nothing', async () => {
+    it("rejects an update of an unknown device, another account's device, or onto an occupied session", async () => {
       const device = await createDevice(1);
       const other = await createDevice(2);
       const { id, sessionStoredId } = device;
@@ -264,7 +264,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect((await store.devicesOf(account)).map((found) => found.device)).toEqual([device, other]);
     });
 
-    test('of parallel killers of a device one destroys it, with its session; a foreign device stays', async () => {
+    test('exactly one concurrent caller destroys a device and its session, and only within its account', async () => {
       const device = await createDevice(1);
       const foreign = { uid: accountOf(2).uid, id: device.id };
       expect(await store.killDevice(foreign, die)).toBe('unknown-device');
@@ -308,19 +308,19 @@ export function describeOtherSteps(name: string, open: () => Promise<OpenedStore
         }),
       });
 
-    test('parallel counts are all counted, each key on its own', async () => {
+    test('counts all concurrent increments, separately per key', async () => {
       await count(limitKeyOf('b'));
       const counted = await racing(() => count(limitKeyOf('a')));
       const hits = counted.map((record) => record?.hits).sort((left = 0, right = 0) => left - right);
-      // A count whose answer was lost may be made again.
+      // An increment whose response was lost may be applied twice.
       if (!options.losesAnswers) expect(hits).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
-      // One that is counted twice leaves a gap; no two ever see the same.
+      // A double increment leaves a gap, but no two callers get the same value.
       expect(new Set(hits).size).toBe(counted.length);
       expect((await count(limitKeyOf('a')))?.hits).toBeGreaterThan(counted.length);
       expect((await count(limitKeyOf('b')))?.hits).toBe(2);
     });
 
-    it('a count that has expired is as good as none, and one that is taken back is gone', async () => {
+    it('treats expired and cleared counters as missing', async () => {
       await count(limitKeyOf('a'));
       await count(limitKeyOf('a'));
       expect((await count(limitKeyOf('a'), BIRTH + 100))?.hits).toBe(1);
@@ -334,7 +334,7 @@ export function describeOtherSteps(name: string, open: () => Promise<OpenedStore
         events: [eventOf('login', account, at)],
       });
 
-    it('events come back whole, in the order in which they happened, however the clock ran', async () => {
+    it('returns events intact and in write order, regardless of their timestamps', async () => {
       for (const at of [BIRTH + 5, BIRTH + 3, BIRTH + 3 + 2 * HOUR_MS, BIRTH + 4]) await tell(at);
       const events = await store.eventsAfter(undefined, 10);
       expect(events.map(({ at }) => at - BIRTH)).toEqual([5, 3, 3 + 2 * HOUR_MS, 4]);
@@ -343,7 +343,7 @@ export function describeOtherSteps(name: string, open: () => Promise<OpenedStore
       expect(cursor.length).toBeLessThanOrEqual(64);
     });
 
-    it('a reader goes on from its cursor, page by page, and may ask for a page again', async () => {
+    it('pages through events by cursor, with repeatable pages', async () => {
       await racing((index) => tell(BIRTH + index));
       const all = await store.eventsAfter(undefined, 100);
       const paged = [];
@@ -359,7 +359,7 @@ export function describeOtherSteps(name: string, open: () => Promise<OpenedStore
       expect(new Set(all.map((event) => event.cursor)).size).toBe(RACERS);
     });
 
-    it('clearing away ends, and leaves what lives', async () => {
+    it('pruning is bounded and keeps live data', async () => {
       const session = sessionOf(1, account);
       await store.createSession(session, { normalizedEmail: account.normalizedEmail, events: [] });
       await tell(BIRTH);
@@ -369,7 +369,7 @@ export function describeOtherSteps(name: string, open: () => Promise<OpenedStore
       expect(await store.eventsAfter(undefined, 10)).toHaveLength(1);
     });
 
-    it('a store that was closed says that it is unavailable', async () => {
+    it('a closed store rejects calls', async () => {
       await store.ping();
       await store.close();
       await expect(store.ping()).rejects.toThrow('store');

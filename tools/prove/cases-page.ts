@@ -1,61 +1,77 @@
-/** docs/region-failures.md: what happens to every operation in every case, written from the table that the proof tries. */
+/** Generates docs/region-failures.md from the failure matrix that the fault-injection tests verify. */
 
-import { CASES, type Case, endingOf, type Need, OPERATIONS } from './cases.ts';
+import { CASES, type Case, endingOf, type Need, OPERATIONS, type OperationName } from './cases.ts';
 
 const NEEDS: Readonly<Record<Need, string>> = {
-  region: "two of the region's own three ring nodes (`LOCAL_QUORUM`, `LOCAL_SERIAL`)",
-  majority: 'most replicas of claims in the world (`SERIAL`): four of six, or four of seven with a witness',
-  'claim-confirmed': 'the same majority, before a refusal that rests on a claim is final',
-  'rows-confirmed':
-    'two ring nodes of every region (`EACH_QUORUM`), before a refusal that rests on a missing row is final',
+  region: 'A local quorum, two of three Cassandra nodes (`LOCAL_QUORUM`, `LOCAL_SERIAL`)',
+  majority: 'A global quorum (`SERIAL`), four of six replicas or four of seven with a witness',
+  'claim-confirmed': 'A global quorum, to confirm a rejection that is based on the account row',
+  'rows-confirmed': 'A quorum in every region (`EACH_QUORUM`), to confirm a rejection that is based on a missing row',
 };
 
-const MARKS = { served: 'yes', refused: 'refused', unavailable: '**503**' } as const;
+const LABELS: Readonly<Partial<Record<OperationName, string>>> = {
+  'have a code mailed for a forgotten password': 'request a password reset code',
+  'trade a mailed code for the right to reset': 'verify a password reset code',
+  'count towards an abuse limit': 'update a rate limit counter',
+  'be refused: an e-mail that a verified account has': 'reject a sign-up with the email of a verified account',
+  'be refused: a wrong code of a mail': 'reject a wrong emailed code',
+  'be refused: an e-mail that nobody has': 'reject an unknown email',
+};
+
+const MARKS = { served: 'yes', refused: 'rejected', unavailable: '**503**' } as const;
 
 export function regionFailuresPage(): string {
   return [
-    '# What happens to every operation when a region is cut off or lost',
+    '# Behavior when a region is partitioned or lost',
     '',
-    'Written from the table in `tools/prove/cases.ts` by `npm run docs`; `npm run prove -- --only cut region.lost` tries each cell on a real',
-    'ring. Cells say what a client is told by a region that is still there: `yes`, it is served;',
-    '`refused`, it gets the refusal that is due; **503**, in time and with `Retry-After`, and it may come again.',
+    'The table shows how a surviving region responds to each operation: `yes` means success, `rejected` means the expected error, and **503** means',
+    'a prompt 503 with `Retry-After`. `npm run docs` generates this page from `tools/prove/cases.ts`, and',
+    '`npm run prove -- --only cut region.lost` tests every cell on a real Cassandra cluster.',
     '',
-    'A *witness* is one more replica of claims in a third region, which both regions reach. *Fenced* means that an operator has declared the',
-    'other region lost (`picl-idp region fence`), so that this region takes its own word as final. Nothing else is done by hand, and nothing is',
+    'A *witness* is an extra replica of the claims in a third region, reachable from both serving regions. *Fenced* means that an operator has declared',
+    'the other region lost (`picl-idp region fence`), so this region treats its local data as authoritative. That is the only manual step, and nothing is',
     'deployed.',
     '',
     ...table(CASES.filter(({ fenced }) => fenced !== 'this')),
     '',
-    'A region that is *itself* fenced answers 503 to everything from the moment at which its services read that. When each region was fenced in',
-    'the other while the link was cut, the older fence stands and the younger is void: within seconds after the link is back, the region that',
-    'was fenced first answers 503, and the other one goes on.',
+    'A region that is *itself* fenced responds with 503 to everything once its services have read the fence. If each region was fenced in the other',
+    'during a partition, the older fence wins. Within seconds after the partition heals, the region that was fenced first responds with 503,',
+    'and the other region keeps serving.',
     '',
     '## What each operation needs',
     '',
     ...Object.entries(NEEDS).flatMap(([need, text]) => [
       `- ${text}: ${OPERATIONS.filter((one) => one.need === need)
-        .map(({ name }) => name.replace('be refused: ', 'refusing '))
+        .map(({ name }) => labelOf(name))
         .join('; ')}.`,
     ]),
     '',
     '## What is lost, and for how long',
     '',
-    '- While the link is cut, a session that was opened in one region is unknown to the other, which answers 503 for it until the link is back or',
-    '  the region is fenced. A session that was ended in one region is alive in the other until the link is back; after more than',
-    '  three hours, for which ring nodes keep hints, until the ring nodes of that region are repaired: repair them before anything else then.',
-    '- With a region, whatever was written there within the replication lag before the end is lost, except claims: a majority has those.',
-    '  People sign in again. The lag is a row of the proof, `replication.lag`.',
-    '- Mails that a region has taken and that have not left wait there: they leave when it is back within four days, and never if it is lost for good.',
-    '  Who waits for one asks for it again, in the region that is there.',
-    '- After a fence, what only the lost region knew is refused for good. It is there again when the region is, as long as nothing overtook it.',
-    '- Each region counts abuse for itself, always: no limit is stricter or weaker in any of these cases than on a good day.',
+    '- During a partition, a session created in one region is unknown in the other, which responds with 503 until the partition heals or a fence is set.',
+    '  A session revoked in one region stays valid in the other until the partition heals. If it lasted longer than the three-hour hint window,',
+    "  the session stays valid until that region's Cassandra nodes are repaired, so run a repair first.",
+    '- When a region is lost, its writes that had not yet replicated are lost too, and the affected users must sign in again. Claims are not lost,',
+    '  because a global quorum has them. `npm run prove -- --only replication.lag` measures the replication lag.',
+    "- A region's queued emails are sent if the region recovers within four days, and never otherwise.",
+    '  Users can request them again from the surviving region.',
+    '- After a fence, credentials known only to the lost region are rejected. They become valid again if that region returns, unless they were superseded.',
+    '- Rate limits are always counted per region, so none of these failures makes them stricter or weaker.',
     '',
   ].join('\n');
 }
 
-/** One line for each operation. */
+/** Renders the matrix, with one row per operation. */
 function table(cases: readonly Case[]): readonly string[] {
   const header = ['operation', ...cases.map(({ title }) => title)];
-  const rows = OPERATIONS.map((operation) => [operation.name, ...cases.map((one) => MARKS[endingOf(operation, one)])]);
+  const rows = OPERATIONS.map((operation) => [
+    labelOf(operation.name),
+    ...cases.map((one) => MARKS[endingOf(operation, one)]),
+  ]);
   return [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`);
+}
+
+/** Operation names are values in the JSON report, so the page rewords them only for display. */
+function labelOf(name: OperationName): string {
+  return LABELS[name] ?? name.replace('be refused: ', 'reject ').replace('e-mail', 'email');
 }

@@ -1,15 +1,20 @@
-/** What happens to every operation when a region is cut off or lost: the table that `docs/region-failures.md` prints and that rows of the proof try cell by cell. */
+/**
+ * The failure matrix: the expected result of each operation when a region is partitioned or lost. It is tested cell by
+ * cell and published as `docs/region-failures.md`.
+ */
 
-/** How an operation ends for its client: `refused` is the refusal that it asked for, `unavailable` a 503 in time, with Retry-After. */
+/**
+ * The result that a client sees. `refused` is the expected rejection; `unavailable` is a prompt 503 with Retry-After.
+ */
 export type CellEnding = 'served' | 'refused' | 'unavailable';
 
-/** What is wrong with the ring, as seen by a region that is asked. */
+/** A failure state, as seen from the region that receives the request. */
 export interface Case {
   readonly name: string;
   readonly title: string;
   /** Why the other region cannot be reached; undefined when it can. */
   readonly other: 'cut' | 'lost' | undefined;
-  /** Claims have a replica at a witness, which this region reaches. */
+  /** Whether a reachable witness replicates the claims. */
   readonly witness: boolean;
   /** Which region an operator has declared lost. */
   readonly fenced: 'other' | 'this' | undefined;
@@ -33,17 +38,17 @@ function caseOf(name: string, rest: Omit<Case, 'name' | 'title'>): Case {
 
 function titleOf({ other, witness, fenced }: Omit<Case, 'name' | 'title'>): string {
   if (fenced === 'this') return 'this region is fenced';
-  const away = other === 'cut' ? 'link cut' : 'other region lost';
+  const away = other === 'cut' ? 'partition' : 'other region lost';
   return `${away}, ${witness ? 'witness' : 'no witness'}, ${fenced === undefined ? 'not fenced' : 'fenced'}`;
 }
 
 /**
- * What an operation needs to end as it should.
- * `region`: two of the region's own three ring nodes.
- * `majority`: most replicas of claims in the world: four of six, or four of seven with a witness.
- * `claim-confirmed`: the same, for a refusal that rests on a claim; while the other region is fenced, the region's own word.
- * `rows-confirmed`: two ring nodes of every region, for a refusal that rests on a row that this region lacks; while the other region is
- * fenced, the region's own word.
+ * The quorum that an operation requires.
+ * `region`: two of the three local nodes.
+ * `majority`: a global quorum of claim replicas, four of six or four of seven with a witness.
+ * `claim-confirmed`: a global quorum, to confirm a rejection based on a claim.
+ * `rows-confirmed`: a quorum in every region, to confirm a rejection based on a missing row.
+ * While the other region is fenced, local data is enough for the last two.
  */
 export type Need = 'region' | 'majority' | 'claim-confirmed' | 'rows-confirmed';
 
@@ -57,7 +62,7 @@ interface CaseOperation {
 const SERVED = 'served';
 const REFUSED = 'refused';
 
-/** Every operation of the service, and every refusal, by what it needs. */
+/** Every operation and rejection of the service, with the quorum that it requires. */
 export const OPERATIONS = [
   { name: 'poll the status of session and e-mail', need: 'region', ends: SERVED },
   { name: 'sign a certificate', need: 'region', ends: SERVED },
@@ -90,7 +95,7 @@ export const OPERATIONS = [
 
 export type OperationName = (typeof OPERATIONS)[number]['name'];
 
-/** One cell of the table. */
+/** Returns the expected result for one cell of the matrix. */
 export function endingOf({ need, ends }: Pick<CaseOperation, 'need' | 'ends'>, { witness, fenced }: Case): CellEnding {
   if (fenced === 'this') return 'unavailable';
   const isThere = {

@@ -1,4 +1,7 @@
-/** `npm run prove`: proves on a real ring of two regions that nothing is lost when it is cut, killed or raced. */
+/**
+ * `npm run prove`: fault-injection tests on a real two-region Cassandra cluster. They check that partitions, crashes
+ * and races lose no data.
+ */
 
 import { randomInt } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
@@ -22,22 +25,22 @@ interface Options {
 
 const { json, only, safetyOnly, scale, seed } = new Command('npm run prove --')
   .description(
-    'Proves, on a real ring of six nodes in two regions and a witness, what the store promises. Full scale takes hours.',
+    "Tests the store's guarantees by injecting faults into a real Cassandra cluster: six nodes in two regions, plus a witness. Full scale takes hours.",
   )
-  .option('--json <file>', 'write the rows there as well')
-  .option('--only <names...>', `only these of: ${NAMES.join(', ')}`, nameOfRow)
+  .option('--json <file>', 'also write the results to this file')
+  .option('--only <names...>', `run only these scenarios: ${NAMES.join(', ')}`, nameOfRow)
   .option('--safety-only', 'print missed latency and availability thresholds, but do not fail on them', false)
-  .option('--scale <number>', '1 is full scale', positive, 1)
-  .option('--seed <number>', 'repeats the choices of an earlier run', Number, randomInt(2 ** 31))
+  .option('--scale <number>', 'workload size, where 1 is full scale', positive, 1)
+  .option('--seed <number>', 'random seed, to reproduce an earlier run', Number, randomInt(2 ** 31))
   .parse()
   .opts<Options>();
 
 const progress = (text: string) => {
   if (process.stderr.isTTY) process.stderr.write(`\r\u001b[K${text}`);
-  // A file gets what operators' commands say, and no count that changes each moment.
+  // Without a TTY, print only the output of operator commands and skip the rapidly changing counters.
   else if (text.includes(COMMAND_MARK)) process.stderr.write(`${text}\n`);
 };
-progress('the ring starts');
+progress('starting the cluster');
 const starting = process.env['PICL_IDP_RING'] === undefined ? startRing() : useRing();
 const ring = await starting.catch((error: unknown) => {
   console.error(explain(error));
@@ -61,12 +64,12 @@ try {
 process.exitCode = rows.every(({ pass, isSafe }) => (safetyOnly ? isSafe : pass)) ? 0 : 1;
 
 function nameOfRow(name: string, before: readonly string[] = []): readonly string[] {
-  if (!NAMES.includes(name)) throw new InvalidArgumentError(`one of ${NAMES.join(', ')}.`);
+  if (!NAMES.includes(name)) throw new InvalidArgumentError(`Must be one of ${NAMES.join(', ')}.`);
   return [...before, name];
 }
 
 function positive(text: string): number {
   const value = Number(text);
-  if (!(value > 0 && value <= 1)) throw new InvalidArgumentError('more than 0, at most 1.');
+  if (!(value > 0 && value <= 1)) throw new InvalidArgumentError('Must be greater than 0 and at most 1.');
   return value;
 }

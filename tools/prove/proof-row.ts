@@ -1,15 +1,18 @@
-/** A row of the proof: what was tried on a real ring, what held, and its figure. */
+/** Types and helpers for fault-injection scenarios and their results. */
 
 import type { ProofEnvironment } from './environment/environment.ts';
 
 export interface ProofContext {
   readonly environment: ProofEnvironment;
   readonly seed: number;
-  /** Unique to this run, and part of all names that it makes, since the ring may have data of an earlier run with this seed. */
+  /**
+   * A unique prefix for the data that this run creates. The cluster may hold data from an earlier run with the same
+   * seed.
+   */
   readonly runName: string;
   /** 1 is full scale. */
   readonly scale: number;
-  /** Told what is under way; shown on a terminal. */
+  /** Reports progress to the terminal. */
   readonly progress: (text: string) => void;
 }
 
@@ -19,30 +22,30 @@ export interface ProofContext {
  */
 export type FindingKind = 'safety' | 'performance';
 
-/** One condition that a proof checks, with its result. */
+/** One condition that a scenario checks, with its result. */
 export interface Finding {
   readonly kind: FindingKind;
   readonly what: string;
-  /** What was found instead, or how much of it. */
+  /** The observed value. */
   readonly found: string;
   readonly holds: boolean;
 }
 
 export interface ProofResult {
-  /** A sentence with the numbers in it. */
+  /** A one-line description of what was run, with counts. */
   readonly tried: string;
   readonly findings: readonly Finding[];
   readonly value: number;
   readonly unit: string;
-  /** In the unit of the value: what it is held against. */
+  /** The reference that `value` is divided by, in the same unit. */
   readonly limit: number;
-  /** Details for the JSON file: further figures, and what broke a rule. */
+  /** Further measurements and violations, for the JSON report. */
   readonly details: Readonly<Record<string, unknown>>;
 }
 
 export interface ProofRow {
   readonly name: string;
-  /** What value / limit may be at most. */
+  /** The maximum passing ratio of `value` to `limit`. */
   readonly bar: number;
   /** Whether `bar` is a safety condition or a performance threshold. @default 'safety' */
   readonly barKind?: FindingKind;
@@ -61,7 +64,7 @@ export function none(what: string, count: number): Finding {
   return { kind: 'safety', what, found: String(count), holds: count === 0 };
 }
 
-/** The figure of a row that has none but its findings. */
+/** Builds a result whose value is the number of failed findings. */
 export function brokenOf(findings: readonly Finding[]): Omit<ProofResult, 'tried' | 'details'> {
   return { findings, value: findings.filter(({ holds }) => !holds).length, unit: 'broken', limit: findings.length };
 }

@@ -1,11 +1,11 @@
-/** Runs rows of the proof, one after the other on one ring, and formats their results. */
+/** Runs fault-injection scenarios on a shared cluster, and formats their results. */
 
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { ProofEnvironment } from './environment/environment.ts';
 import type { ProofResult, ProofRow } from './proof-row.ts';
 
-/** A row as `--json` writes it: the members that every such file has, and what a proof says beside its figure. */
+/** A scenario's result as `--json` writes it: the fields common to all such reports, plus the findings. */
 export interface ProvenRow extends ProofResult {
   readonly name: string;
   readonly ratio: number;
@@ -24,7 +24,7 @@ interface RunOptions {
   readonly progress: (text: string) => void;
 }
 
-/** Runs one row. What it leaves disturbed is repaired before the next. */
+/** Runs one scenario, and then restores the cluster to health. */
 export async function proveRow(row: ProofRow, { environment, seed, scale, progress }: RunOptions): Promise<ProvenRow> {
   const { name, bar, barKind = 'safety', run } = row;
   const startedAt = performance.now();
@@ -32,7 +32,7 @@ export async function proveRow(row: ProofRow, { environment, seed, scale, progre
   try {
     const runName = `${name.replace('.', '-')}-${randomBytes(4).toString('hex')}`;
     const report = (text: string) => progress(`${name}: ${text}`);
-    // Rows share a ring: with one seed they would draw the same ids.
+    // Scenarios share a cluster, so each needs a different seed to avoid id collisions.
     const result = await run({ environment, seed: crc32(`${name} ${seed}`) >>> 1, runName, scale, progress: report });
     const ratio = result.value / result.limit;
     const pass = ratio <= bar && result.findings.every(({ holds }) => holds);
@@ -42,7 +42,7 @@ export async function proveRow(row: ProofRow, { environment, seed, scale, progre
     const seconds = Math.round((performance.now() - startedAt) / 1000);
     proven = { name, ...result, ratio, bar, pass, isSafe, seed, seconds };
   } catch (error) {
-    // Why the row failed matters more than that its ring cannot be mended then.
+    // Do not let a failed cleanup hide the scenario's error.
     await environment.mend(progress).catch(() => undefined);
     throw error;
   }
@@ -50,7 +50,7 @@ export async function proveRow(row: ProofRow, { environment, seed, scale, progre
   return proven;
 }
 
-/** The lines that a reader is shown of a row. */
+/** Formats a result for the terminal. */
 export function linesOf({ name, tried, findings, seconds, ...row }: ProvenRow): readonly string[] {
   const { value, unit, limit, ratio, bar, pass } = row;
   const figures = [

@@ -1,4 +1,4 @@
-/** The steps that create and delete accounts: each is one conditional write of the claim, which is the account's row. */
+/** Creates and deletes accounts on Cassandra. Each operation is one LWT on the account's row (its claim). */
 
 import { StoreUnavailable } from '../errors.ts';
 import type { AccountKey, AccountStore } from '../ports.ts';
@@ -13,7 +13,7 @@ import type { Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 import { decide, retryUntilDone, type StoreContext } from './step.ts';
 
-/** How often a step is decided anew, after another writer was faster. */
+/** Maximum LWT attempts when concurrent writers keep changing the row. */
 const DECISIONS_MAX = 5;
 
 export function createAccountLifecycle(
@@ -63,14 +63,17 @@ async function createAccount(
       await retryUntilDone(context, () => finishCreation(context, creation), deadline);
       return 'created';
     }
-    // A refusal tells the columns of its condition, and that of a new row asks for nothing but the state.
+    // A rejected LWT returns only the columns in its condition. For a new row that is just `state`, so read the full
+    // row.
     row = decided.row === undefined || 'uid' in decided.row ? decided.row : await readConfirmed(context, account);
     isConfirmed = true;
   }
   throw changesHands();
 }
 
-/** The statement that creates the account over the existing row; undefined when the row must not be replaced. */
+/**
+ * Returns the statement that creates the account, given the existing row; undefined if that row must not be replaced.
+ */
 function creationOver(
   row: Row | undefined,
   { account, replacesUid }: Creation,
@@ -109,7 +112,7 @@ function creationDecision(seen: Row | undefined, account: SealedAccountRecord, c
   return { scope: 'world', change, readBack: readBack(account), classify };
 }
 
-/** Writes the directory after an account was created. */
+/** Updates the uid-to-email index after an account is created. */
 async function finishCreation({ client }: StoreContext, { account, replacesUid }: Creation): Promise<void> {
   await Promise.all([
     writePermanentEntry(client, account),
@@ -188,12 +191,12 @@ function keyOf({ normalizedEmail }: Pick<AccountKey, 'normalizedEmail'>) {
   return { normalized_email: normalizedEmail };
 }
 
-/** This region's data may be outdated; the data of all regions decide. */
+/** Reads the account at SERIAL, because the local replicas may be stale. */
 async function readConfirmed({ client }: StoreContext, account: AccountKey): Promise<Row | undefined> {
   const [row] = await client.read(STATEMENTS.readAccount, keyOf(account), { confirmed: 'serial' });
   return row;
 }
 
 function changesHands(): StoreUnavailable {
-  return new StoreUnavailable(`an account changed ${DECISIONS_MAX} times while it was to be changed: try again`);
+  return new StoreUnavailable(`the account was modified concurrently ${DECISIONS_MAX} times: try again`);
 }

@@ -1,4 +1,4 @@
-/** The steps that find and change accounts: each change is one conditional write of the claim, which is the account's row. */
+/** Reads and updates accounts on Cassandra. Each update is one LWT on the account's row (its claim). */
 
 import { StoreUnavailable } from '../errors.ts';
 import type { AccountKey, AccountStore } from '../ports.ts';
@@ -99,10 +99,11 @@ async function setPassword(
     cql: STATEMENTS.setPassword,
     values: { ...passwordValues(password), seen_generation: seenGeneration },
     judge: (row) => {
-      // Compared by salt, which is new for each password; a login may have sealed the secrets anew.
+      // Compare the salt, which is unique per password. The secrets are not stable, because a login may re-encrypt
+      // them.
       if (textOf(row, 'auth_salt') === authSalt) return 'mine';
       if (numberOf(row, 'generation') === seenGeneration) return 'as-seen';
-      // A later password may have been set over this one, unless the latest was set over an earlier one.
+      // A later password may have overwritten ours, unless `previous_generation` shows that it replaced an earlier one.
       const isOver = numberOf(row, 'generation') > generation && numberOf(row, 'previous_generation') >= generation;
       return isOver ? 'obscured' : 'moved';
     },
@@ -142,11 +143,11 @@ async function unlock(context: StoreContext, account: AccountKey, deadline: numb
 
 interface ClaimChange {
   readonly cql: string;
-  /** All columns but the account's key. */
+  /** All values except the account's key. */
   readonly values?: NamedValues;
 }
 
-/** Changes the claim of a live account. `judge` only sees rows that still belong to the account. */
+/** Updates the claim of a live account. `judge` is called only with rows that still belong to the account. */
 function changeClaim(
   context: StoreContext,
   account: AccountKey,
@@ -159,14 +160,17 @@ function changeClaim(
       scope: 'world',
       change: { cql, values: { ...values, ...keyOf(account) } },
       readBack: { cql: STATEMENTS.readSealedAccount, values: keyOf(account) },
-      // An account that has ended meanwhile does not show whether the change happened before.
+      // If the account was deleted in the meantime, the row no longer shows whether the change was applied.
       classify: (row) => (isLive(row, account.uid) ? judge(row) : 'obscured'),
     },
     deadline,
   );
 }
 
-/** Makes a change that is not essential: the request succeeds even if it fails, for example while regions are cut off. */
+/**
+ * Applies a best-effort update. The request succeeds even if the update fails, for example during a partition between
+ * regions.
+ */
 async function changeIfPossible(
   { client }: StoreContext,
   account: AccountKey,

@@ -1,4 +1,4 @@
-/** Finds an account by its claim: in the local row if that is enough, else in the row as all regions know it. */
+/** Reads an account's row (its claim): locally first, then globally if the local result is not conclusive. */
 
 import type { Hex } from '../../accounts/hex.ts';
 import type { Requester } from '../ports.ts';
@@ -12,7 +12,7 @@ export interface ReadingContext {
   readonly confirmations: Confirmations;
 }
 
-/** Which columns of the claim are read: only dbwriters need the sealed ones. */
+/** Selects the columns to read. Only dbwriters need the encrypted ones. */
 type Columns = 'readAccount' | 'readSealedAccount';
 
 interface AccountOfToken {
@@ -21,7 +21,7 @@ interface AccountOfToken {
   readonly generation: number;
 }
 
-/** Reads the one row with a key; undefined also for a key that is invalid. */
+/** Reads one row by key. Returns undefined if the row is missing or the key is empty. */
 export async function readRow(
   client: Pick<RingClient, 'read'>,
   cql: string,
@@ -31,7 +31,7 @@ export async function readRow(
   return (await client.read(cql, keys))[0];
 }
 
-/** The claim of the account with an e-mail. Undefined when there is none in any region, or only in this one (`unconfirmed`). */
+/** Finds the claim of a live account by email. A miss is confirmed globally, unless `requester` is `unconfirmed`. */
 export async function claimByEmail(
   context: ReadingContext,
   columns: Columns,
@@ -44,7 +44,7 @@ export async function claimByEmail(
   return isLive(row) ? row : undefined;
 }
 
-/** The claim of the account with a uid, found through the directory. */
+/** Finds the claim of a live account through the uid-to-email index. */
 export async function claimByUid(
   context: ReadingContext,
   columns: Columns,
@@ -62,8 +62,8 @@ export async function claimByUid(
 }
 
 /**
- * The claim of a token's account. A claim that is older than the token is outdated, and one of another
- * account, or of none, may be; both are confirmed, unless the claim says that this very account has ended.
+ * Finds the claim of a token's account. The local row is stale if it is older than the token, and may be stale if it is
+ * missing or has another uid. These cases are confirmed globally, unless the row records that this account was deleted.
  */
 export async function claimOfToken(
   context: ReadingContext,
@@ -90,7 +90,7 @@ async function findClaim(
   return confirmed;
 }
 
-/** Reads a row of keyspace picl; if it is missing in this region, every region is asked. */
+/** Reads a row in keyspace `picl`. A local miss is confirmed in all regions. */
 export async function findRow(
   { client, confirmations }: ReadingContext,
   cql: string,

@@ -1,18 +1,18 @@
-/** Timestamps for writes, in microseconds, that always increase. */
+/** Generates monotonically increasing write timestamps, in microseconds. */
 
 interface MicrosecondClockOptions {
-  /** Whole milliseconds since 1970. */
+  /** Returns integer epoch milliseconds. */
   readonly now: () => number;
-  /** From 0 to below 1. @default Math.random */
+  /** Returns a number in [0, 1). @default Math.random */
   readonly random?: () => number;
 }
 
 const MICROSECONDS = 1000;
 
 /**
- * @returns a clock: each of its times is later than the one before, and later than `after`. An `after` of another clock
- * does not advance this one: a machine whose clock is ahead would otherwise push all others into the future.
- * The microseconds within a millisecond are random: if two writes had the same timestamp, the ring would mix their cells.
+ * @returns a generator whose timestamps increase and are greater than `after`. Passing `after` does not advance the
+ * generator itself; otherwise one host with a fast clock would push all others into the future. The sub-millisecond
+ * digits are random, because Cassandra mixes the cells of two writes that have the same timestamp.
  */
 export function createMicrosecondClock({
   now,

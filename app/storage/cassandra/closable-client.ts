@@ -1,33 +1,37 @@
-/** A client of cassandra-driver that closes all its connections at the end: those that the driver forgets would keep a process alive. */
+/**
+ * Wraps a cassandra-driver client so that `close` closes every connection. The driver leaks some, which would keep the
+ * process alive.
+ */
 
 import type cassandra from 'cassandra-driver';
 import { withTimeout } from '../../platform/bounded-calls.ts';
 
 export interface ClosableClient {
   readonly client: cassandra.Client;
-  /** Connects, and closes the client on failure. @throws what the driver throws; AskTimedOut */
+  /** Connects, and closes the client on failure. @throws the driver's error, or AskTimedOut. */
   connect(): Promise<void>;
-  /** Closes the client, even if it never connected. Never fails, and takes some seconds at most. */
+  /** Closes the client, even if it never connected. Never rejects, and takes at most a few seconds. */
   close(): Promise<void>;
 }
 
-/** Must verify the certificates of ring nodes: the driver's default does not. */
+/** Driver options that require certificate verification, which the driver disables by default. */
 export type ClosableClientOptions = cassandra.DseClientOptions & {
   readonly sslOptions: { readonly ca: readonly string[]; readonly rejectUnauthorized: true };
 };
 
-/** The driver tries one ring node after the other. If one hangs while connecting, the driver may wait for ever. */
+/** The driver tries nodes sequentially, and can wait forever for one that hangs while connecting. */
 const CONNECT_MS_MAX = 30_000;
 const CLOSE_MS_MAX = 5000;
 
 export function closableClient(driver: typeof cassandra, options: ClosableClientOptions): ClosableClient {
   const client = new driver.Client(options);
-  // The driver leaves connections open that it gave up before they were ready.
+  // The driver leaks connections that it abandons before they are ready.
   const connections = abortableConnections();
   // The driver copies these options for each connection, and passes the signal on to the socket.
   const { sslOptions } = (client as unknown as { readonly options: ClosableClientOptions }).options;
   Object.defineProperty(sslOptions, 'signal', { enumerable: true, get: connections.nextSignal });
-  // When all ring nodes were lost, the driver makes a new object for the first that answers, and forgets the old one, which keeps connecting.
+  // After losing all nodes, the driver creates a new Host for the first node that responds. It drops the old Host,
+  // which would keep reconnecting.
   client.on('hostRemove', (host: cassandra.Host & { shutdown(): Promise<void> }) => void host.shutdown());
   const close = async () => {
     await withTimeout(client.shutdown(), CLOSE_MS_MAX).catch(() => undefined);
@@ -48,8 +52,8 @@ export function closableClient(driver: typeof cassandra, options: ClosableClient
 }
 
 /**
- * Each connection has its own signal, which only the connection refers to: with a shared signal, Node would never free closed connections,
- * and there is a new one to each unavailable ring node every few seconds.
+ * Gives each connection its own weakly held abort signal. A shared signal would prevent garbage collection of closed
+ * connections, and the driver opens a new one to each down node every few seconds.
  */
 function abortableConnections(): { readonly nextSignal: () => AbortSignal; readonly abort: () => void } {
   const controllers = new WeakMap<AbortSignal, AbortController>();

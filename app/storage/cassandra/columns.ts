@@ -1,4 +1,4 @@
-/** The columns of each record, and the conversion of rows. Null is never stored: it is the empty text or 0 in the ring. */
+/** Column mappings between records and Cassandra rows. Null is stored as an empty string or 0. */
 
 import type { Hex } from '../../accounts/hex.ts';
 import type { VerifierVersion } from '../../accounts/verifier.ts';
@@ -30,19 +30,19 @@ import type { NamedValues, Row } from './ring-client.ts';
 /** The uid in a row without an account. */
 export const NO_UID = '00000000-0000-0000-0000-000000000000';
 
-/** A column's text; empty if it was never set. */
+/** Reads a text column; empty if unset. */
 export function textOf(row: Row | undefined, column: string): string {
   const value = row?.[column];
   return typeof value === 'string' ? value : '';
 }
 
-/** A column's number; 0 if it was never set. */
+/** Reads a numeric column; 0 if unset. */
 export function numberOf(row: Row | undefined, column: string): number {
   const value = row?.[column];
   return typeof value === 'number' ? value : 0;
 }
 
-/** The texts in a column that is a set. */
+/** Reads a `set<text>` column. */
 export function membersOf(row: Row | undefined, column: string): readonly string[] {
   const value = row?.[column];
   return Array.isArray(value) ? value : [];
@@ -62,15 +62,15 @@ export const ACCOUNT = {
   lockedAt: numberOrNull('locked_at'),
   locale: textOrNull('locale'),
 };
-/** Columns that only a dbwriter needs. */
+/** Encrypted columns, which only dbwriters need. */
 export const SEALED = {
   sealedSecrets: text('sealed_secrets'),
   sealedEmailCode: text('sealed_email_code'),
   sealedUnlockCode: textOrNull('sealed_unlock_code'),
 };
-/** The spelling of the address with which a password was right; empty until there was one. */
+/** The email spelling with which the password was verified; empty until it is known. */
 export const SPELLING = { spelling: text('spelling'), spellingGeneration: number('spelling_generation') };
-/** All columns that a password set writes. */
+/** The columns written when a password is set. */
 export const PASSWORD = {
   generation: ACCOUNT.generation,
   keysChangedAt: ACCOUNT.keysChangedAt,
@@ -91,17 +91,17 @@ export function sealedAccountRecord(row: Row): SealedAccountRecord {
   return spelled.spelling === '' ? sealedRecord(row) : { ...sealedRecord(row), ...spelled };
 }
 
-/** Whether a claim belongs to a living account and, if a uid is given, to that one. */
+/** Whether a claim belongs to a live account, with the given uid if there is one. */
 export function isLive(row: Row | undefined, uid?: Hex): row is Row {
   return row?.['state'] === 'live' && (uid === undefined || row['uid'] === uid);
 }
 
-/** Whether a claim says that the account has ended. Only this row can end an account, so the answer is final. */
+/** Whether a claim records that the account was deleted or replaced. The claim is authoritative, so `true` is final. */
 export function hasEnded(row: Row | undefined, uid: Hex): boolean {
   return row?.['ended_uid'] === uid;
 }
 
-/** The columns written when a session is created and used. Its device and its death are written by other steps. */
+/** The columns written when a session is created or touched. Other operations write `device_id` and `dead_at`. */
 export const SESSION = {
   storedId: text('stored_id'),
   uid: text('uid'),
@@ -123,15 +123,15 @@ const { normalizedEmail: _email, ...SESSION_WITHOUT_EMAIL } = SESSION;
 const SESSION_STATE = { deviceId: textOrNull('device_id'), deadAt: numberOrNull('dead_at') };
 const readSession = reads({ ...SESSION, ...SESSION_STATE });
 
-/** A session without its account's email, from a row for which {@link isCreated} holds. */
+/** Reads a session without its account's email. The row must satisfy {@link isCreated}. */
 export const createdSessionRecord: (row: Row) => SessionRecord = reads({ ...SESSION_WITHOUT_EMAIL, ...SESSION_STATE });
 
-/** Whether the write that created a session or token has arrived in this region. */
+/** Whether the write that created a session or token has replicated to this region. */
 export function isCreated(row: Row | undefined): row is Row {
   return row !== undefined && row['uid'] !== null;
 }
 
-/** Undefined when there is no row, or only later writes have arrived here yet, and not the creation. */
+/** Returns undefined if the row is missing, or if later updates have replicated before the insert. */
 export function sessionRecord(row: Row | undefined): (SessionRecord & { normalizedEmail: string }) | undefined {
   return isCreated(row) ? readSession(row) : undefined;
 }
@@ -158,7 +158,7 @@ export function oneTimeTokenRecord(
 }
 
 export const DEVICE_KEY = { uid: text('uid'), id: text('id') };
-/** The columns of a device: all are written when it is created, and then each when it changes. */
+/** Device columns. An insert writes all of them, an update only those that change. */
 export const DEVICE = {
   sessionStoredId: text('session_stored_id'),
   name: text('name'),
@@ -172,12 +172,12 @@ export const DEVICE = {
 export const deviceValues = writesParts({ ...DEVICE_KEY, ...DEVICE });
 const readDevice = reads({ ...DEVICE_KEY, ...DEVICE });
 
-/** Undefined for a dead device, and while its creation has not arrived here. */
+/** Returns undefined if the device is destroyed, or its insert has not replicated yet. */
 export function liveDeviceRecord(row: Row | undefined): DeviceRecord | undefined {
   return row === undefined || row['created_at'] === null || row['dead_at'] !== null ? undefined : readDevice(row);
 }
 
-/** When a column of the device was last written. */
+/** Returns the latest write timestamp among the device's columns. */
 export function deviceWrittenAt(row: Row | undefined): number {
   return Math.max(...namesOf(DEVICE).map((name) => numberOf(row, `${name}_written_at`)));
 }
@@ -194,7 +194,7 @@ export const DEVICE_COMMAND = {
 export const deviceCommandValues = writes(DEVICE_COMMAND);
 const readDeviceCommand = reads({ ...DEVICE_COMMAND, givenAt: numberOrNull('given_at') });
 
-/** Undefined if only the mark that the message was delivered has arrived. */
+/** Returns undefined if the delivery marker has replicated but the message has not. */
 export function deviceCommandRecord(row: Row): DeviceCommandRecord | undefined {
   return row['command'] === null ? undefined : readDeviceCommand(row);
 }

@@ -1,4 +1,7 @@
-/** Confirms with every region what this region would refuse. The number of such reads is limited, for each client and in all. */
+/**
+ * Confirmation reads: cross-region reads that check a local result before a request is rejected. They are limited per
+ * client and in total.
+ */
 
 import { createRateLimit } from '../../platform/rate-limit.ts';
 import { StoreUnavailable } from '../errors.ts';
@@ -8,20 +11,20 @@ import type { Fences } from './fences.ts';
 import type { RingClient, Row, Values } from './ring-client.ts';
 
 /**
- * Both throw StoreUnavailable when a limit is reached or another region does not answer. When every other region that
- * serves is fenced, or there is none, this region's data are final and are returned.
+ * Both methods throw StoreUnavailable if a limit is reached or another region does not respond. If there is no other
+ * unfenced serving region, the local data is authoritative and is returned instead.
  */
 export interface Confirmations {
-  /** Rows of keyspace picl, as every region knows them (EACH_QUORUM). */
+  /** Reads rows in keyspace `picl` at EACH_QUORUM. */
   rows(cql: string, keys: Values, requester: Requester): Promise<readonly Row[]>;
-  /** Rows of keyspace picl_claims, read after every conditional write that began earlier (SERIAL). */
+  /** Reads rows in keyspace `picl_claims` at SERIAL, which orders the read after all earlier LWTs. */
   claims(cql: string, keys: Values, requester: Requester): Promise<readonly Row[]>;
 }
 
 interface ConfirmationsOptions {
   readonly client: Pick<RingClient, 'read' | 'dataCentres'>;
   readonly fences: Pick<Fences, 'isFenced'>;
-  /** The data centre of this region. */
+  /** The local data center. */
   readonly dataCentre: string;
   /** Confirmations per minute, for each client address. */
   readonly perAddressMax: number;
@@ -29,7 +32,7 @@ interface ConfirmationsOptions {
   readonly now: () => number;
 }
 
-/** Addresses that are remembered; the one that asked longest ago is forgotten first, and `inFlightMax` limits them all. */
+/** Client addresses tracked, with LRU eviction. `inFlightMax` still bounds the total load. */
 const ADDRESSES_MAX = 10_000;
 
 export function createConfirmations(options: ConfirmationsOptions): Confirmations {
@@ -44,7 +47,7 @@ export function createConfirmations(options: ConfirmationsOptions): Confirmation
 
   const bounded = async (requester: Requester, confirm: () => Promise<readonly Row[]>) => {
     if (confirmations.take(requester.clientAddress) > 0)
-      throw tooMany(`${perAddressMax} confirmations a minute for one client address are spent`);
+      throw tooMany(`the limit of ${perAddressMax} confirmations per minute for one client address is reached`);
     if (inFlight >= inFlightMax) throw tooMany(`${inFlightMax} confirmations are in flight`);
     inFlight += 1;
     try {
@@ -67,7 +70,8 @@ export function createConfirmations(options: ConfirmationsOptions): Confirmation
       try {
         return await bounded(requester, () => client.read(cql, keys, { confirmed: 'serial' }));
       } catch (error) {
-        // With a witness there is a majority although every other region is fenced: it has claims that this region lacks.
+        // SERIAL is tried even if all other regions are fenced, because a witness can complete the quorum and may have
+        // claims that this region lacks.
         if (!(error instanceof StoreUnavailable) || !servesAlone('picl_claims')) throw error;
         return client.read(cql, keys);
       }
@@ -76,6 +80,6 @@ export function createConfirmations(options: ConfirmationsOptions): Confirmation
 }
 
 function tooMany(what: string): StoreUnavailable {
-  const remedy = 'it passes; a client that goes on is guessing tokens, or stands for many behind one address';
+  const remedy = 'this is temporary; if it persists, a client is guessing tokens or many clients share one IP address';
   return ringUnavailable({ kind: 'busy', what, remedy });
 }

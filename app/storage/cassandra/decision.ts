@@ -1,4 +1,4 @@
-/** Conditional writes with a known outcome: after a timeout, the row is read back before the caller gets an answer. */
+/** Runs conditional writes (LWTs) to a known outcome: after a timeout, the row is read back before the call returns. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { StoreUnavailable } from '../errors.ts';
@@ -10,30 +10,30 @@ export interface Statement {
 }
 
 /**
- * What a row says about a change with an unknown outcome.
- * `mine`: the row has a value that only this writer chose: the change happened.
- * `as-seen`: the condition still holds: the change may be tried again.
- * `moved`: another change came first: this one has not happened, and cannot any more.
- * `obscured`: later changes hide whether this one happened.
+ * Classifies an LWT with an unknown outcome by the current row.
+ * `mine`: the row has a value unique to this writer, so the write was applied.
+ * `as-seen`: the condition still holds, so the write can be retried.
+ * `moved`: another write won, so this one was not applied and never will be.
+ * `obscured`: later writes hide whether this one was applied.
  */
 export type ChangeState = 'mine' | 'as-seen' | 'moved' | 'obscured';
 
 export interface Decision {
   readonly scope: 'world' | 'region';
-  /** The conditional statement; all values that it writes and compares were chosen before. */
+  /** The conditional statement. Its values are fixed up front, so retries are identical. */
   readonly change: Statement;
-  /** Reads the row that `change` writes, with every column that decides whether the change happened. */
+  /** Reads the row that `change` writes, with every column that `classify` needs. */
   readonly readBack: Statement;
   /** Only called when an outcome was unknown, with the row that `readBack` found. */
   readonly classify: (row: Row | undefined) => ChangeState;
   /**
-   * A conditional statement that writes the same once more, where another region must get it: a change within a region whose
-   * coordinator died is completed by the next reader or writer, but then in this region alone.
+   * An LWT that rewrites the same values, for changes that must reach other regions. If the coordinator of a
+   * LOCAL_SERIAL write crashes, the next reader or writer completes the write, but only in the local data center.
    */
   readonly again?: Statement;
 }
 
-/** `row`: the existing row, with at least the columns in the condition; undefined: there is none. */
+/** `row` is the current row with at least the condition's columns, or undefined if it does not exist. */
 export type DecisionOutcome =
   | { readonly outcome: 'done' }
   | { readonly outcome: 'moved'; readonly row: Row | undefined };
@@ -41,23 +41,24 @@ export type DecisionOutcome =
 export interface DecisionOptions {
   readonly client: Pick<RingClient, 'read' | 'decide'>;
   readonly now: () => number;
-  /** In ms, by the clock of `now`: nothing is tried after this time. */
+  /** No attempt starts after this time, in ms on the `now` clock. */
   readonly deadline: number;
-  /** @default waits */
+  /** @default a real timer */
   readonly pause?: (ms: number) => Promise<unknown>;
 }
 
-/** A random pause before the next try, so that competing writers do not collide again. */
+/** Random backoff between attempts, so that competing writers do not collide again. */
 const PAUSE_MS_MIN = 10;
 const PAUSE_MS_MAX = 60;
 
 /**
- * Makes a conditional change and returns whether it happened: never `done` for one that did not, never `moved` for one that did.
- * @throws StoreUnavailable, with `outcomeUnknown` when it may have happened and that could not be resolved before the deadline.
+ * Runs an LWT. Returns `done` only if it was applied, and `moved` only if it was not.
+ * @throws StoreUnavailable, with `outcomeUnknown` if the outcome could not be resolved before the deadline.
  */
 export async function decideOnce(decision: Decision, options: DecisionOptions): Promise<DecisionOutcome> {
   const { now, deadline, pause = wait } = options;
-  if (now() >= deadline) throw new StoreUnavailable('the time limit of a change was over before its first try');
+  if (now() >= deadline)
+    throw new StoreUnavailable('the deadline passed before the first attempt of a conditional write');
   const first = await tryChange(decision, options);
   if (!(first instanceof StoreUnavailable)) return first.applied ? DONE : { outcome: 'moved', row: first.row };
   if (!first.outcomeUnknown) throw first;
@@ -72,14 +73,17 @@ export async function decideOnce(decision: Decision, options: DecisionOptions): 
 
 const DONE = { outcome: 'done' } as const;
 
-/** Resolves the outcome of earlier attempts, and tries again if the change is still possible. Undefined: the outcome is still unknown. */
+/**
+ * Resolves the outcome of earlier attempts, and retries if the condition still holds. Returns undefined if the outcome
+ * is still unknown.
+ */
 async function resolveUnknown(
   decision: Decision,
   options: DecisionOptions,
 ): Promise<DecisionOutcome | 'obscured' | undefined> {
   const { readBack, classify, scope, again } = decision;
   const { client, now, deadline } = options;
-  // This SERIAL read completes an attempt that was left unfinished: afterwards it has happened, or the row does not show it.
+  // A serial read completes any in-progress Paxos round that it finds before it returns the row.
   const confirmed = scope === 'world' ? 'serial' : 'local-serial';
   const rows = await catchUnavailable(client.read(readBack.cql, readBack.values, { confirmed }));
   if (rows instanceof StoreUnavailable) return undefined;
@@ -92,7 +96,7 @@ async function resolveUnknown(
     case 'obscured':
       return 'obscured';
     case 'as-seen':
-      // This attempt was not applied, but an earlier one may have been applied late, which only the row shows.
+      // If this retry is rejected, an earlier attempt may still have been applied late, so the row must be read again.
       return now() < deadline && (await isApplied(decision, options)) ? DONE : undefined;
   }
 }
@@ -109,7 +113,7 @@ function tryChange(
   return catchUnavailable(client.decide(change.cql, change.values, scope));
 }
 
-/** Returns the result, or the error for which the store cannot answer. */
+/** Returns a StoreUnavailable error as a value instead of throwing it. */
 export async function catchUnavailable<Answer>(asked: Promise<Answer>): Promise<Answer | StoreUnavailable> {
   try {
     return await asked;

@@ -1,4 +1,4 @@
-/** The steps on messages between devices: plain rows that expire. */
+/** Queues of messages between devices, stored in Cassandra as plain rows with a TTL. */
 
 import { eachOf } from '../../platform/each-of.ts';
 import { type AccountStore, isQueueFull } from '../ports.ts';
@@ -26,11 +26,11 @@ export function createDeviceCommandSteps({ client }: StoreContext): DeviceComman
         if (id === deviceId) return;
         const sizes = await client.read(STATEMENTS.readDeviceCommandSizes, { uid, device_id: id });
         account.count += sizes.length;
-        // Messages that an older release wrote have no size, and count only by their number.
+        // Messages from an older release have no stored size, so they count only toward the message limit.
         account.characters += sizes.reduce((sum, row) => sum + numberOf(row, 'characters'), 0);
       });
       if (isQueueFull({ device, account })) return undefined;
-      // In microseconds, so that two writers of a region never choose the same, and writers of two regions hardly ever.
+      // The index is a timestamp in microseconds, which makes collisions between writers very unlikely.
       const index = client.timestamp(Number(waiting.at(-1)?.['message_index'] ?? 0));
       const values = deviceCommandValues({ ...message, index });
       await client.write(STATEMENTS.addDeviceCommand, {
@@ -46,7 +46,7 @@ export function createDeviceCommandSteps({ client }: StoreContext): DeviceComman
       const keyOf = (index: number) => ({ uid, device_id: id, message_index: index });
       const give = (index: number) => {
         const at = client.timestamp(index);
-        // The mark expires with its message, which was written at the time in its index.
+        // The delivery marker must expire with the message, whose index is its write time.
         const secondsLeft = DEVICE_COMMAND_SECONDS - Math.floor((at - index) / 1_000_000);
         const seconds = Math.max(1, secondsLeft);
         const mark = { ...keyOf(index), given_at: givenAt };
@@ -60,20 +60,20 @@ export function createDeviceCommandSteps({ client }: StoreContext): DeviceComman
 }
 
 /**
- * Deletes the messages that wait for a device. Best effort: the change that made them obsolete is complete and must not be reported as failed.
- * The client logs the failure, and the messages expire.
+ * Deletes a device's queued messages. Best effort: the change that made them obsolete has succeeded and must not be
+ * reported as failed. On failure, the client logs the error and the messages expire by TTL.
  */
 export async function deleteMessages(client: RingClient, { uid, id }: { uid: string; id: string }): Promise<void> {
   const values = { uid, device_id: id, written_at: client.timestamp() };
   await catchUnavailable(client.write(STATEMENTS.forgetDeviceCommands, values));
 }
 
-/** Deletes the messages that wait for any device of an account. Best effort, like {@link deleteMessages}. */
+/** Deletes the queued messages of all devices of an account. Best effort, like {@link deleteMessages}. */
 export async function deleteAccountMessages(client: RingClient, uid: string): Promise<void> {
   await catchUnavailable(eachDevice(client, uid, (id) => deleteMessages(client, { uid, id })));
 }
 
-/** Runs work for each device that was not destroyed, whatever its generation. */
+/** Runs `work` for each device that is not destroyed, regardless of its generation. */
 async function eachDevice(client: RingClient, uid: string, work: (id: string) => Promise<void>): Promise<void> {
   const rows = await client.read(STATEMENTS.readDeviceDeaths, { uid });
   const ids = rows.filter((row) => row['dead_at'] === null).map((row) => textOf(row, 'id'));

@@ -1,4 +1,4 @@
-/** The steps on devices: one device a session, one session a device. */
+/** Device operations on Cassandra. They maintain a one-to-one relation between devices and sessions. */
 
 import type { Hex } from '../../accounts/hex.ts';
 import { type AccountReader, type AccountStore, DEVICES_MAX } from '../ports.ts';
@@ -27,7 +27,7 @@ type Step<Name extends keyof DeviceSteps> = (
   ...parameters: Parameters<DeviceSteps[Name]>
 ) => ReturnType<DeviceSteps[Name]>;
 
-/** Dead rows that one registration removes. */
+/** Maximum rows of destroyed devices that one registration cleans up. */
 const CLEARED_MAX = 20;
 
 export function createDeviceSteps(context: DeviceContext): DeviceSteps {
@@ -68,7 +68,7 @@ const updateDevice: Step<'updateDevice'> = async (context, { sessionStoredId, ..
   const known = await findLiveDevice(context, { uid, id });
   if (known === undefined) return { outcome: 'unknown-device' };
   const { session: before, writtenAt: after } = known;
-  // Not even the session is written again: another writer may be moving the device.
+  // Do not rewrite the session column, because a concurrent writer may be moving the device.
   if (before.storedId === sessionStoredId) {
     await writeDevice(client, changes, after);
     return { outcome: 'updated' };
@@ -78,12 +78,14 @@ const updateDevice: Step<'updateDevice'> = async (context, { sessionStoredId, ..
   const claimed = await claimSession(context, { session: target, deviceId: id, deadline });
   if (claimed.outcome === 'dead') return { outcome: 'dead-session' };
   if (claimed.outcome === 'held') return { outcome: 'session-has-device', deviceId: claimed.deviceId };
-  // The device's own row changes last: if this writer dies before that, the old session is still valid, and the next attempt continues from here.
+  // Update the device row last. After a crash before that, the old session is still valid and a retry completes the
+  // move.
   const pointedAt = await finishStep(setDeviceOfSession(client, target, id));
   await finishStep(writeDevice(client, { ...changes, sessionStoredId }, after));
-  // Read after the write: of this writer and one that destroys the device at the same time, at least one sees the other's change.
+  // Write, then read: if a concurrent writer destroys the device, at least one of the two sees the other's change.
   const isDead = liveDeviceRecord(await finishStep(readRow(client, STATEMENTS.readDevice, { uid, id }))) === undefined;
-  // When another writer destroyed the device, it ended one of the two sessions. Release both, so that the other stays usable without a device.
+  // A concurrent destroy revokes one of the two sessions. Detach both, so that the surviving session remains usable
+  // without a device.
   for (const session of isDead ? [before, { ...target, pointedAt }] : [before]) {
     await finishStep(setDeviceOfSession(client, session, ''));
     await finishStep(freeSession(context, { session, deviceId: id, deadline }));
@@ -97,7 +99,8 @@ const killDevice: Step<'killDevice'> = async (context, { uid, id }, { deadAt }) 
   const known = await findLiveDevice(context, { uid, id });
   if (known === undefined) return 'unknown-device';
   const { session } = known;
-  // The session first: with a dead session the device is in no list, but the session of a dead device could not be found any more.
+  // Revoke the session first, which also hides the device. If the device were marked first, a retry could no longer
+  // find its session.
   await markSessionDead(client, session.storedId, deadAt);
   await finishStep(Promise.all([markDeviceDead(client, known.device, deadAt), removeFromList(client, session)]));
   const movedTo = textOf(await finishStep(readRow(client, STATEMENTS.readDevice, { uid, id })), 'session_stored_id');
@@ -106,7 +109,7 @@ const killDevice: Step<'killDevice'> = async (context, { uid, id }, { deadAt }) 
   return isFirst ? 'destroyed' : 'unknown-device';
 };
 
-/** A living session of this account. */
+/** Finds a live session of this account. */
 async function findSession(
   context: StoreContext,
   { uid, sessionStoredId }: { uid: Hex; sessionStoredId: Hex },
@@ -120,7 +123,7 @@ async function findSession(
   return session?.deadAt === null && session.uid === uid ? session : undefined;
 }
 
-/** A device whose session lives, refers to it, and has the account's generation. */
+/** Finds a device whose session is live, points back to the device, and has the account's current generation. */
 async function findLiveDevice(
   context: StoreContext,
   device: { uid: Hex; id: Hex },
@@ -131,19 +134,21 @@ async function findLiveDevice(
   return claim !== undefined && attached.session.generation >= numberOf(claim, 'generation') ? attached : undefined;
 }
 
-/** Rows are counted first: only if there are too many must the sessions be read. */
+/** Checks the device limit. Reads the sessions only if the row count alone reaches the limit. */
 async function isFull({ reader }: DeviceContext, rows: readonly Row[], session: FoundSession): Promise<boolean> {
   if (rows.filter((row) => row['dead_at'] === null).length < DEVICES_MAX) return false;
   return (await reader.devicesOf(session)).length >= DEVICES_MAX;
 }
 
-/** Writes the given members of a device. @param after when it was last written. */
+/** Writes the given fields of a device. @param after the timestamp of the previous write. */
 function writeDevice(client: RingClient, device: Parameters<typeof deviceValues>[0], after?: number): Promise<void> {
   const values = { ...deviceValues(device), written_at: client.timestamp(after), seconds: SESSION_SECONDS };
   return client.write(STATEMENTS.writeDevice, values);
 }
 
-/** Removes rows of dead devices. If one reappears without its mark, its dead session shows the same. */
+/**
+ * Deletes the rows of destroyed devices. If a row is resurrected without `dead_at`, its revoked session still hides it.
+ */
 async function clearDeadDevices(client: RingClient, uid: Hex, rows: readonly Row[]): Promise<void> {
   const dead = rows.filter((row) => numberOf(row, 'dead_at') > 0).slice(0, CLEARED_MAX);
   const clear = (row: Row) => {

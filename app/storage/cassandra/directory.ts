@@ -1,4 +1,7 @@
-/** The directory from uid to e-mail: an index of the claims, written in an order that at worst leaves a claim without its entry. */
+/**
+ * The uid-to-email index (`account_emails`). Writes are ordered so that a crash can at worst leave an account without
+ * its index entry.
+ */
 
 import type { Hex } from '../../accounts/hex.ts';
 import type { AccountKey } from '../ports.ts';
@@ -10,24 +13,27 @@ import { STATEMENTS } from './statements.ts';
 
 type Writer = Pick<RingClient, 'read' | 'write' | 'timestamp'>;
 
-/** Written before the claim: the entry expires if the claim is not written. */
+/** Call before the claim is written. The entry has a TTL, so it expires if the account is never created. */
 export function writePendingEntry(client: Writer, account: AccountKey): Promise<void> {
   return writeEntry(client, account, { seconds: PENDING_ENTRY_SECONDS });
 }
 
-/** Written after the claim, and before the change is acknowledged. */
+/** Call after the claim is written, and before the change is acknowledged. */
 export function writePermanentEntry(client: Writer, account: AccountKey): Promise<void> {
   return writeEntry(client, account, { seconds: NO_EXPIRY_SECONDS });
 }
 
-/** Written when the account has ended: the entry loses the address, and says for as long as the account's tokens are used that nobody has the uid. */
+/**
+ * Call after the account is deleted. Clears the email, and marks the uid as deleted for as long as the account's tokens
+ * may be presented.
+ */
 export function writeEndedEntry(client: Writer, { uid }: Pick<AccountKey, 'uid'>): Promise<void> {
   return writeEntry(client, { uid, normalizedEmail: '' }, { seconds: DEAD_SECONDS });
 }
 
 /**
- * Writes the entry of an account that was found by its e-mail, if the entry is missing or would expire.
- * @returns whether that was necessary.
+ * Rewrites an account's index entry if it is missing or has a TTL.
+ * @returns whether the entry needed repair.
  */
 export async function repairEntry(client: Writer, account: AccountKey): Promise<boolean> {
   const row = await readRow(client, STATEMENTS.readEntry, { uid: account.uid });
@@ -36,22 +42,25 @@ export async function repairEntry(client: Writer, account: AccountKey): Promise<
   return true;
 }
 
-/** An entry as the directory has it, with an address. */
+/** A stored index entry that has an email. */
 export interface StoredEntry extends AccountKey {
   readonly writtenAt: number;
 }
 
-/** The entry in a row, if the address in it stays; undefined for one that has ended, or whose account is about to be claimed. */
+/**
+ * Reads the entry in a row. Returns undefined if the email was cleared, or the entry is pending (the account is still
+ * being created).
+ */
 export function lastingEntry(row: Row): StoredEntry | undefined {
   const normalizedEmail = textOf(row, 'normalized_email');
   const { seconds_left: secondsLeft } = row;
-  // Older releases kept the address of an ended account, for as long as its tokens.
+  // A long TTL does not mean pending: older releases kept a deleted account's email for the lifetime of its tokens.
   const isPending = typeof secondsLeft === 'number' && secondsLeft <= PENDING_ENTRY_SECONDS;
   if (normalizedEmail === '' || isPending) return undefined;
   return { uid: textOf(row, 'uid'), normalizedEmail, writtenAt: numberOf(row, 'written_at') };
 }
 
-/** Takes the address out of the entry of an account that has ended. */
+/** Clears the email in the entry of a deleted account. */
 export function endEntry(client: Writer, { uid, writtenAt: after }: StoredEntry): Promise<void> {
   return writeEntry(client, { uid, normalizedEmail: '' }, { seconds: DEAD_SECONDS, after });
 }

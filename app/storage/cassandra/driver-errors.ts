@@ -1,24 +1,27 @@
-/** Translates errors of the driver into faults of the ring, and says whether a failed request may have been carried out. */
+/**
+ * Translates cassandra-driver errors into diagnoses for operators, and determines whether a failed request may have
+ * been applied.
+ */
 
 import { SecretUnavailable } from '../../platform/secrets.ts';
 import type { RingFault } from './errors.ts';
 import { SchemaRefused } from './schema-version.ts';
 
-/** A ring node of the region. `reason`: the error of the last failed connection, if there was one. */
+/** A Cassandra node in the local data center. `reason` is its last connection error, if any. */
 export interface RingNodeState {
   readonly address: string;
   readonly isUp: boolean;
   readonly reason?: unknown;
 }
 
-/** Details for the text of a fault: settings, and which ring nodes of the region answer. */
+/** The settings and node states that error messages mention. */
 export interface RingFaultContext {
   readonly dataCentre: string;
   readonly roleSecret: string;
   readonly nodes: readonly RingNodeState[];
 }
 
-/** An error of the driver, of TLS or of a socket, with all members that it may have. */
+/** The fields that a driver, TLS or socket error may have. */
 interface DriverError extends Error {
   readonly code?: unknown;
   readonly isSocketError?: boolean;
@@ -44,12 +47,12 @@ const RESPONSE = {
   invalid: 0x2200,
 } as const;
 
-/** In the text with which a ring refuses writes while a replica's disk is full, if its nodes are told to; there is no code for it. */
+/** Appears in the message when Cassandra's disk usage guardrail rejects a write. There is no dedicated error code. */
 const DISK_GUARDRAIL = 'replica_disk_usage';
 
-/** ALL, by its number in the protocol. */
+/** Protocol code of consistency level ALL. */
 const ALL_REPLICAS = 0x5;
-/** SERIAL and LOCAL_SERIAL, by their numbers in the protocol. */
+/** Protocol codes of SERIAL and LOCAL_SERIAL. */
 const SERIAL_LEVELS: readonly unknown[] = [0x8, 0x9];
 /** LOCAL_QUORUM, LOCAL_SERIAL and LOCAL_ONE: the levels that need only this region. */
 const LOCAL_LEVELS: readonly unknown[] = [0x6, 0x9, 0xa];
@@ -65,7 +68,10 @@ const UNTRUSTED: readonly unknown[] = [
 ];
 const OUT_OF_TIME: readonly unknown[] = ['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID'];
 
-/** Reported first when ring nodes fail for several reasons: wrong settings stay wrong, but a ring node may return. */
+/**
+ * These kinds take priority when nodes fail for different reasons, because misconfiguration persists while a down node
+ * may recover.
+ */
 const PERMANENT_KINDS: readonly RingFault['kind'][] = [
   'login',
   'authority',
@@ -75,10 +81,10 @@ const PERMANENT_KINDS: readonly RingFault['kind'][] = [
   'half-up',
 ];
 
-/** The fault of the ring behind an error; undefined for a mistake of ours, such as an invalid statement. */
+/** Diagnoses a driver error. Returns undefined for a bug in our code, such as an invalid statement. */
 export function ringFaultOf(error: unknown, context: RingFaultContext): RingFault | undefined {
   if (error instanceof SecretUnavailable) {
-    const remedy = 'picl-idp keys init makes it, and the role that reads it needs the right to';
+    const remedy = 'create the secret with picl-idp keys init, and give this role permission to read it';
     return { kind: 'secret', what: error.message, remedy };
   }
   if (error instanceof SchemaRefused) return { kind: 'schema', what: error.what, remedy: error.remedy };
@@ -87,8 +93,9 @@ export function ringFaultOf(error: unknown, context: RingFaultContext): RingFaul
 }
 
 /**
- * Whether a failed request may have been carried out all the same.
- * @param isConditional a conditional write: without enough nodes it is refused before it is proposed, unless they are missing only for the commit.
+ * Whether a failed request may still have been applied.
+ * @param isConditional whether it was an LWT. An Unavailable error at a serial level precedes the Paxos proposal, so
+ * nothing was applied; at another level it comes from the commit.
  */
 export function mayHaveHappened(error: unknown, { isConditional }: { isConditional: boolean }): boolean {
   if (!isError(error)) return true;
@@ -105,17 +112,20 @@ export function mayHaveHappened(error: unknown, { isConditional }: { isCondition
   );
 }
 
-/** Whether a request failed because the connection that carried it ended. */
+/** Whether a request failed because its connection closed. */
 export function isConnectionLost(error: unknown): boolean {
   return isError(error) && error.isSocketError === true;
 }
 
-/** The part of an error to log: if no ring node was available, the reason of the first, since the driver puts all of them into one long text. */
+/**
+ * Returns the error to log. For NoHostAvailableError this is the first node's error, because the driver joins all of
+ * them into one long message.
+ */
 export function causeOf(error: unknown): unknown {
   return isError(error) && error.name === 'NoHostAvailableError' ? Object.values(error.innerErrors ?? {})[0] : error;
 }
 
-/** Whether an error with which the driver gave up on a ring node came after the request was sent to it. */
+/** Whether a per-node error occurred after the request was sent to the node. */
 function wasSent(error: DriverError): boolean {
   return error.isSocketError === true || error.name === 'OperationTimedOutError' || error.name === 'ResponseError';
 }
@@ -126,16 +136,16 @@ function refusalFault(error: DriverError, context: RingFaultContext): RingFault 
   if (code === RESPONSE.syntax || code === RESPONSE.invalid) return undefined;
   if (code === RESPONSE.unauthorized) {
     if (error.message.startsWith('Unable to perform authorization')) return loginsUnreadable(error.message, context);
-    const remedy = `picl-idp cluster init gives the role of ${context.roleSecret} its rights`;
-    return { kind: 'rights', what: `the ring refuses a statement: ${error.message}`, remedy };
+    const remedy = `run picl-idp cluster init to grant permissions to the role in ${context.roleSecret}`;
+    return { kind: 'rights', what: `Cassandra rejected a statement: ${error.message}`, remedy };
   }
   if (code === RESPONSE.unavailable)
     return LOCAL_LEVELS.includes(consistencies) ? halfUp(error, context) : otherRegion(error);
   const isOfMany = consistencies !== undefined && !LOCAL_LEVELS.includes(consistencies);
   if (isOfMany && (code === RESPONSE.writeTimeout || code === RESPONSE.readTimeout)) return otherRegion(error);
   if (code === RESPONSE.overloaded) {
-    const remedy = 'it has too few ring nodes, or too slow ones, for what is asked of it';
-    return { kind: 'busy', what: `the ring is overloaded: ${error.message}`, remedy };
+    const remedy = 'the cluster needs more or faster nodes for this load';
+    return { kind: 'busy', what: `Cassandra is overloaded: ${error.message}`, remedy };
   }
   return slow(error.message, context);
 }
@@ -144,17 +154,17 @@ function halfUp({ required, alive }: DriverError, context: RingFaultContext): Ri
   const counts = required === undefined ? '' : ` (${required} needed, ${alive} alive)`;
   return {
     kind: 'half-up',
-    what: `too few ring nodes of ${context.dataCentre} are up${counts}; seen from here: ${nodesText(context)}`,
-    remedy: 'start those that are down; cassandra-node status says on each what it lacks',
+    what: `too few Cassandra nodes are up in ${context.dataCentre}${counts}; node states: ${nodesText(context)}`,
+    remedy: 'start the nodes that are down; run cassandra-node status on each to find the cause',
   };
 }
 
 function fullDisk({ message }: DriverError): RingFault {
   return {
     kind: 'full',
-    what: `the ring refuses writes, since the disk of a ring node is full: ${message}`,
+    what: `Cassandra rejects writes because a node's disk is full: ${message}`,
     remedy:
-      'enlarge the volumes of the ring in regions/, and deploy; cassandra-node status says on each node how full its own is',
+      'enlarge the Cassandra volumes in regions/ and deploy; cassandra-node status shows the disk usage of a node',
   };
 }
 
@@ -162,41 +172,44 @@ function otherRegion({ message, consistencies }: DriverError): RingFault {
   if (consistencies === ALL_REPLICAS) {
     return {
       kind: 'other-region',
-      what: `a ring node does not answer what all must: ${message}`,
-      remedy: 'start the ring nodes that are down; until then only the rows of accounts that ended long ago stay',
+      what: `a Cassandra node did not respond to a read at consistency ALL: ${message}`,
+      remedy: 'start the nodes that are down; until then, only the cleanup of long-deleted accounts is delayed',
     };
   }
   return {
     kind: 'other-region',
-    what: `too few ring nodes of all regions answer: ${message}`,
+    what: `too few Cassandra nodes respond across regions: ${message}`,
     remedy:
-      'it passes when the regions reach each other again; picl-idp region fence REGION --environment ENV lets one go on alone when another is lost',
+      'this resolves when the regions reconnect; if a region is lost, run picl-idp region fence REGION --environment ENV to continue without it',
   };
 }
 
 function slow(message: string, context: RingFaultContext): RingFault {
   return {
     kind: 'slow',
-    what: `the ring does not answer in time: ${message}; seen from here: ${nodesText(context)}`,
-    remedy: 'cassandra-node status says on each ring node what holds it up',
+    what: `Cassandra did not respond in time: ${message}; node states: ${nodesText(context)}`,
+    remedy: 'run cassandra-node status on each node to find the cause',
   };
 }
 
-/** The fault behind a failed connection, or behind a request without a connection. */
+/** Diagnoses a failed connection, or a request for which no connection was available. */
 function connectionFault(error: DriverError, context: RingFaultContext): RingFault | undefined {
   if (error.name === 'NoHostAvailableError') return noNodeFault(error, context);
   if (error.name === 'BusyConnectionError') {
-    const remedy = 'add a machine, or raise CASSANDRA_REQUESTS_MAX if the ring can bear it';
+    const remedy = 'add an instance, or raise CASSANDRA_REQUESTS_MAX if Cassandra has spare capacity';
     return { kind: 'busy', what: error.message, remedy };
   }
   if (error.name === 'OperationTimedOutError' || error.name === 'AskTimedOut') {
     const up = context.nodes.filter(({ isUp }) => isUp).length;
     return 2 * up > context.nodes.length ? slow(error.message, context) : halfUp(error, context);
   }
-  return isConnectionLost(error) ? slow('the connection to a ring node ended', context) : undefined;
+  return isConnectionLost(error) ? slow('the connection to a node was closed', context) : undefined;
 }
 
-/** No ring node took the request. The driver's reason for each node says most; some reasons appear only with later attempts. */
+/**
+ * Diagnoses NoHostAvailableError from its per-node errors. Also uses the recorded connection errors, because some
+ * causes appear only on reconnects.
+ */
 function noNodeFault({ innerErrors }: DriverError, context: RingFaultContext): RingFault {
   const reasons = Object.entries(innerErrors ?? {}).map(([endpoint, reason]) => ({
     address: endpoint.slice(0, endpoint.lastIndexOf(':')),
@@ -216,13 +229,13 @@ function noNodeFault({ innerErrors }: DriverError, context: RingFaultContext): R
   }));
   return {
     kind: 'unreachable',
-    what: `no ring node of ${context.dataCentre} answers: ${nodesText({ nodes })}`,
+    what: `no Cassandra node responds in ${context.dataCentre}: ${nodesText({ nodes })}`,
     remedy:
-      'start the ring; if it is up, CASSANDRA_CONTACT_POINTS and CASSANDRA_PORT must name its nodes, and they must be reachable from here',
+      'start Cassandra; if it is running, check CASSANDRA_CONTACT_POINTS and CASSANDRA_PORT, and that the nodes are reachable from this host',
   };
 }
 
-/** The fault behind one ring node's error, if settings, secrets or certificates are wrong. */
+/** Diagnoses a node's error that is caused by wrong settings, secrets or certificates. */
 function settingsFault(
   reason: unknown,
   context: RingFaultContext & { readonly address: string },
@@ -235,8 +248,8 @@ function settingsFault(
     const found = /\[(.*)\]/.exec(message)?.[1] ?? 'others';
     return {
       kind: 'data-centre',
-      what: `the ring has no data centre ${dataCentre}, only ${found}`,
-      remedy: "set CASSANDRA_DATA_CENTRE to this region's",
+      what: `the cluster has no data center ${dataCentre}, only ${found}`,
+      remedy: "set CASSANDRA_DATA_CENTRE to this region's data center",
     };
   }
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
@@ -246,30 +259,33 @@ function settingsFault(
   if (UNTRUSTED.includes(code))
     return {
       kind: 'authority',
-      what: `the authority in ${roleSecret} did not sign the certificate of ring node ${address} (${code})`,
-      remedy: 'authorityPem of that secret must be the certificate of the secret ring-authority/clients',
+      what: `the CA in ${roleSecret} did not sign the certificate of Cassandra node ${address} (${code})`,
+      remedy: 'authorityPem in that secret must be the certificate from the secret ring-authority/clients',
     };
   if (OUT_OF_TIME.includes(code))
     return {
       kind: 'certificate',
-      what: `the certificate of ring node ${address} is not valid now (${code})`,
-      remedy: 'renew it, or the authority that signed it, and look at the clocks of both machines',
+      what: `the certificate of Cassandra node ${address} has expired or is not yet valid (${code})`,
+      remedy: 'renew the certificate or its CA, and check the clocks of both hosts',
     };
   if (code !== undefined && /^ERR_SSL_|^EPROTO$/.test(String(code)))
     return {
       kind: 'certificate',
-      what: `TLS fails with ${address} (${code})`,
-      remedy: 'CASSANDRA_PORT must be where ring nodes listen for CQL over TLS',
+      what: `the TLS connection to ${address} failed (${code})`,
+      remedy: 'set CASSANDRA_PORT to the port for CQL over TLS',
     };
   return undefined;
 }
 
-/** An address in the settings that is not a ring node's own, such as a balancer's: requests through it would go to any node. */
+/**
+ * Reports a contact point that is not a node's own address. Requests through a load balancer, for example, would reach
+ * arbitrary nodes.
+ */
 export function addressFault(address: string, own: string): RingFault {
   return {
     kind: 'address',
-    what: `who answers at ${address} is the ring node of ${own}`,
-    remedy: "name ring nodes' own addresses in CASSANDRA_CONTACT_POINTS, not a balancer's",
+    what: `the Cassandra node reached at ${address} has the address ${own}`,
+    remedy: "list the nodes' own addresses in CASSANDRA_CONTACT_POINTS, not a load balancer",
   };
 }
 
@@ -277,17 +293,21 @@ function loginFault(message: string, context: RingFaultContext): RingFault {
   if (message.startsWith('Unable to perform authentication')) return loginsUnreadable(message, context);
   return {
     kind: 'login',
-    what: `the ring refuses the login in ${context.roleSecret}: ${message}`,
-    remedy: 'picl-idp cluster init gives the role the password of that secret, and services get in by themselves',
+    what: `Cassandra rejected the credentials in ${context.roleSecret}: ${message}`,
+    remedy:
+      "run picl-idp cluster init to set the role's password from that secret; services then reconnect automatically",
   };
 }
 
-/** Cassandra reads logins and rights from tables: without a quorum for these it refuses valid logins and rights too. */
+/**
+ * Cassandra stores roles and permissions in tables. Without a quorum for those tables, it rejects even valid
+ * credentials.
+ */
 function loginsUnreadable(message: string, context: RingFaultContext): RingFault {
   return {
     kind: 'half-up',
-    what: `the ring cannot check logins: ${message}; seen from here: ${nodesText(context)}`,
-    remedy: 'start the ring nodes that are down; picl-idp cluster init gives each data centre its copy of the logins',
+    what: `Cassandra cannot verify credentials: ${message}; node states: ${nodesText(context)}`,
+    remedy: 'start the nodes that are down; picl-idp cluster init replicates the credentials to each data center',
   };
 }
 

@@ -1,4 +1,7 @@
-/** Connects cassandra-driver: with TLS, the role's login, and policies that never leave the region's data centre. */
+/**
+ * Configures and connects cassandra-driver, with TLS, the role's credentials, and policies that use only the local data
+ * center.
+ */
 
 import type cassandra from 'cassandra-driver';
 import { withTimeout } from '../../platform/bounded-calls.ts';
@@ -14,48 +17,53 @@ export type RingSettings = Extract<StoreSettings, { readonly STORE: 'cassandra' 
 /** The part of the driver that the store uses. */
 export interface RingDriver {
   readonly client: Pick<cassandra.Client, 'execute'>;
-  /** Ring nodes of the region: those in the settings, and those that the ring reported. */
+  /** Returns the local nodes: the contact points and the nodes that the driver discovered. */
   nodes(): readonly RingNodeState[];
-  /** For each ring node of the region, the address that was dialled, and the own address of the node that answered. */
+  /** For each local node, returns the address that was dialed and the address that the node reports for itself. */
   answerers(): Promise<readonly { readonly dialled: string; readonly own: string }[]>;
-  /** Ring nodes of another data centre whose addresses are in the settings. */
+  /** Returns the contact points that belong to another data center. */
   strangers(): readonly { readonly address: string; readonly dataCentre: string }[];
   /** Data centres in which a keyspace has replicas, by name. */
   dataCentres(keyspace: string): readonly string[];
   shutdown(): Promise<void>;
 }
 
-/** The newest protocol that both Cassandra 5 and the driver know: by default, the driver tries one of DataStax first. */
+/**
+ * The newest protocol version that both Cassandra 5 and the driver support. By default, the driver first tries a
+ * DataStax-only version.
+ */
 const PROTOCOL_VERSION = 4;
-/** Bounds of the pause between reconnects: nodes that return are found quickly, and nodes that stay away are not asked too often. */
+/**
+ * Reconnect backoff: short enough to detect a recovered node quickly, long enough not to flood a node that stays down.
+ */
 const RECONNECT_MS_MIN = 250;
 const RECONNECT_MS_MAX = 10_000;
-/** How long a connection may be silent before it is checked. */
+/** Idle time before a heartbeat is sent on a connection. */
 const HEARTBEAT_MS = 5000;
-/** Requests on one connection that may time out before the connection is closed: a ring node that was stopped leaves connections open. */
+/** Timed-out requests after which a connection is closed. A frozen node leaves its connections open. */
 const TIMED_OUT_MAX = 8;
 /**
- * Idempotent requests are sent to a second ring node when the first has not answered by then. A hundred times the usual time,
- * so that a normally busy ring gets each request once; and early enough for the second answer to be useful.
+ * Delay before an idempotent request is also sent to a second node. It is 100 times the typical latency, so requests
+ * are not duplicated under normal load, and still short enough for the second response to help.
  */
 const SPECULATION_DELAY_MS = 100;
 const SPECULATIONS_MAX = 1;
-/** Prepared statements, by text. */
+/** Size of the prepared statement cache. */
 const STATEMENTS_MAX = 500;
-/** Rows of one answer. A statement that finds more is a mistake of ours. */
+/** Maximum rows per response. A statement that matches more is a bug. */
 export const ROWS_MAX = 5000;
 
 const CANNOT_CONNECT = 'There was an error when trying to connect to the host ';
 
 /**
- * Connects to the ring nodes of a region. Throws SecretUnavailable, and the driver's error when no node accepts the connection.
- * @param connectionErrors is kept up to date: the error of the last failed connection to each ring node, by its address.
+ * Connects to the local data center. Throws SecretUnavailable, or the driver's error if no node accepts the connection.
+ * @param connectionErrors is updated with the last connection error of each node, keyed by address.
  */
 export async function connectDriver(
   settings: RingSettings,
   { log, connectionErrors }: { log: Log; connectionErrors: Map<string, unknown> },
 ): Promise<RingDriver> {
-  // Loaded only by services that use a ring.
+  // Imported lazily, so that only services on Cassandra load the driver.
   const { default: driver } = await import('cassandra-driver');
   const login = await openRoleLogin({ driver, reference: settings.CASSANDRA_ROLE_SECRET, log });
   const open = async () => {
@@ -71,7 +79,7 @@ export async function connectDriver(
     client,
     nodes: () => {
       const state = client.getState();
-      // After all ring nodes were lost, the driver reports the first one as up before it has a connection to it.
+      // After losing all nodes, the driver reports the first node as up before it has connected to it.
       const isUp = (host: cassandra.Host) => host.isUp() && state.getOpenConnections(host) > 0;
       const states = new Map(hosts().map((host) => [addressOf(host.address), isUp(host)]));
       const addresses = new Set([...settings.CASSANDRA_CONTACT_POINTS, ...states.keys()]);
@@ -115,7 +123,10 @@ export async function connectDriver(
   };
 }
 
-/** Tries again when a refusal led to another login: the ring may not know the newest one yet. */
+/**
+ * Retries once if an authentication failure switched the credentials. During a rotation, Cassandra may not have the
+ * newest password yet.
+ */
 async function openWithEither(open: () => Promise<ClosableClient>, login: RoleLogin): Promise<ClosableClient> {
   const edition = await login.edition();
   try {
@@ -126,7 +137,7 @@ async function openWithEither(open: () => Promise<ClosableClient>, login: RoleLo
   }
 }
 
-/** Logs when ring nodes become unavailable and return, and remembers why connections fail. */
+/** Logs node up and down events, and records connection errors. */
 function watch(
   client: cassandra.Client,
   { log, connectionErrors, login }: { log: Log; connectionErrors: Map<string, unknown>; login: RoleLogin },
@@ -139,14 +150,14 @@ function watch(
   });
   client.on('hostDown', ({ address }: cassandra.Host) => {
     const err = connectionErrors.get(addressOf(address));
-    log.warn({ ringNode: addressOf(address), err }, 'a ring node does not answer');
+    log.warn({ ringNode: addressOf(address), err }, 'Cassandra node is down');
   });
   const reportUp = ({ address }: cassandra.Host) => {
     connectionErrors.delete(addressOf(address));
-    log.info({ ringNode: addressOf(address) }, 'a ring node answers again');
+    log.info({ ringNode: addressOf(address) }, 'Cassandra node is up again');
   };
   client.on('hostUp', reportUp);
-  // When all were lost, the driver adds the first that answers as a new host, without the event `hostUp`.
+  // After losing all nodes, the driver adds the first one that responds as a new host, and emits no `hostUp`.
   client.on('hostAdd', (host: cassandra.Host) => connectionErrors.has(addressOf(host.address)) && reportUp(host));
 }
 
@@ -163,7 +174,8 @@ function clientOptions(driver: typeof cassandra, { settings, login }: ClientPart
     contactPoints: [...settings.CASSANDRA_CONTACT_POINTS],
     localDataCenter: settings.CASSANDRA_DATA_CENTRE,
     authProvider: login.provider,
-    // The driver's default verifies nothing. A ring node's certificate contains its address, which Node compares with the dialled one.
+    // The driver verifies nothing by default. A node's certificate contains its IP address, which Node checks against
+    // the dialed address.
     sslOptions: {
       // The driver copies these options for each connection.
       get ca() {
@@ -173,7 +185,7 @@ function clientOptions(driver: typeof cassandra, { settings, login }: ClientPart
     },
     protocolOptions: { port: settings.CASSANDRA_PORT, maxVersion: PROTOCOL_VERSION },
     policies: {
-      // Token-aware; there are no connections to ring nodes of other data centres.
+      // Token-aware, and never connects to other data centers.
       loadBalancing: new policies.loadBalancing.DefaultLoadBalancingPolicy({
         localDc: settings.CASSANDRA_DATA_CENTRE,
       }),
@@ -187,25 +199,28 @@ function clientOptions(driver: typeof cassandra, { settings, login }: ClientPart
     pooling: {
       coreConnectionsPerHost: { [types.distance.local]: 1, [types.distance.remote]: 0 },
       heartBeatInterval: HEARTBEAT_MS,
-      // All requests may go to one ring node, each twice: the ring client limits their number.
+      // In the worst case, every request goes to the same node twice. RingClient enforces the real limit.
       maxRequestsPerConnection: Math.min(2 * settings.CASSANDRA_REQUESTS_MAX, 32_000),
       warmup: true,
     },
     socketOptions: {
       connectTimeout: requestMsMax,
-      // A little less than the ring client's limit, so that the driver can report which ring node did not answer.
+      // Slightly below RingClient's timeout, so that the driver can report which node did not respond.
       readTimeout: Math.floor(0.95 * requestMsMax),
       defunctReadTimeoutThreshold: TIMED_OUT_MAX,
     },
     maxPrepared: STATEMENTS_MAX,
-    // A ring node that lacks a statement says so and gets it. Preparing on all nodes first would mean waiting for one that is down.
+    // The driver prepares statements on demand per node. Preparing on all nodes up front would wait for any node that
+    // is down.
     prepareOnAllHosts: false,
     queryOptions: { prepare: true, fetchSize: ROWS_MAX, consistency: types.consistencies.localQuorum },
     monitorReporting: { enabled: false },
   };
 }
 
-/** Repeats idempotent requests once, on another ring node, unless they timed out. Other requests are never repeated. */
+/**
+ * Retries an idempotent request once on another node, except after a client-side timeout. Never retries other requests.
+ */
 function onceElsewhere({ policies, errors }: typeof cassandra): cassandra.policies.retry.RetryPolicy {
   const policy = new policies.retry.RetryPolicy();
   const decide = (info: cassandra.policies.retry.OperationInfo, consistency: cassandra.types.consistencies) =>

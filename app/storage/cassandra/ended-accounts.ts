@@ -1,20 +1,21 @@
-/** When the row that says that an account has ended may go: its key is the address of somebody who left. */
+/** Purges the marker rows of deleted accounts, because their key is the former user's email address. */
 
 import { numberOf } from './columns.ts';
 import { ENDED_ACCOUNT_SECONDS } from './lifetimes.ts';
 import type { RingClient, Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 
-/** Whether an account ended so long ago that no backup has it alive. */
+/** Whether the account was deleted so long ago that no backup still contains it as live. */
 export function isForgettable(row: Row, now: number): boolean {
   return row['state'] === 'dead' && numberOf(row, 'ended_at') < now - ENDED_ACCOUNT_SECONDS * 1000;
 }
 
 /**
- * Removes the row of an account that ended long ago, once every replica in the world has it: then none can show the account again, whatever it missed.
- * A replica that misses the removal shows the dead row again, which can be removed again.
- * @returns whether the row is gone; false too when the address has an account again.
- * @throws StoreUnavailable while a replica does not answer.
+ * Purges the row of a long-deleted account. A read at ALL first repairs the deletion marker onto every replica, so that
+ * none can resurrect the account. A replica that misses the purge can bring back only the marker, which is then purged
+ * again.
+ * @returns whether the row was removed; false if the email has a new account.
+ * @throws StoreUnavailable if any replica does not respond.
  */
 export async function forgetEndedAccount(
   client: Pick<RingClient, 'read' | 'decide'>,

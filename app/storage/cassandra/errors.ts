@@ -1,8 +1,11 @@
-/** The faults of a ring, each with its remedy. */
+/** The kinds of Cassandra failure, and the StoreUnavailable errors that describe them with a suggested fix. */
 
 import { StoreUnavailable } from '../errors.ts';
 
-/** The public name of each kind of fault, for anybody to read: without addresses, names or logins. */
+/**
+ * The text that HTTP responses may show for each kind of failure. It contains no addresses, names or credentials.
+ * "Ring" means the Cassandra cluster.
+ */
 const PUBLIC_REASONS = {
   unreachable: 'no ring node answers',
   'half-up': 'too few ring nodes of this region answer',
@@ -20,17 +23,17 @@ const PUBLIC_REASONS = {
   schema: "the ring's schema is not one that this release can live with",
   fenced: 'this region is fenced',
 } as const;
-/** The remedy contains addresses and names of secrets, so the public text only says where operators find it. */
+/** The suggested fix contains addresses and secret names, so the public text only says where to find it. */
 const REMEDY_TEXT = 'see the log, and picl-idp doctor';
 
-/** A fault of the ring, or of the settings for it. It contains addresses of ring nodes, but no secret. */
+/** A diagnosed failure of Cassandra or its settings. It may contain node addresses, but never a secret. */
 export interface RingFault {
   readonly kind: keyof typeof PUBLIC_REASONS;
   readonly what: string;
   readonly remedy: string;
 }
 
-/** Makes a StoreUnavailable that says what is wrong and what to do. */
+/** Creates a StoreUnavailable error whose message states the problem and the fix. */
 export function ringUnavailable(
   fault: RingFault,
   options: { readonly cause?: unknown; readonly outcomeUnknown?: boolean } = {},
@@ -39,7 +42,7 @@ export function ringUnavailable(
   return Object.assign(new StoreUnavailable(`${fault.what}: ${fault.remedy}`, { ...options, publicReason }), { fault });
 }
 
-/** The fault of the ring in an error or its causes; undefined when there is none. */
+/** Finds the diagnosis attached to an error or to any of its causes. */
 export function describeRingFault(error: unknown): RingFault | undefined {
   if (!(error instanceof Error)) return undefined;
   if (error instanceof StoreUnavailable && 'fault' in error) return error.fault as RingFault;

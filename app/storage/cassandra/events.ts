@@ -1,6 +1,6 @@
 /**
- * The feed of account events of a region: an event is written as pending before its change is decided, becomes final once the change has happened,
- * and is read by cursor.
+ * A region's account event feed on Cassandra, read by cursor. It works as an outbox: an event is written as pending
+ * before the account's LWT, and is committed once the LWT is applied.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -15,41 +15,44 @@ import { deadlineOf, type StoreContext } from './step.ts';
 
 export interface EventFeed {
   /**
-   * For changes that have already happened. The returned function gives the events their cursors and writes them; after a failure it may be called
-   * again.
+   * For changes that are already applied. Returns a function that assigns cursors and writes the events, and is safe to
+   * retry.
    */
   prepare(events: readonly AccountEvent[]): () => Promise<void>;
   /**
-   * Runs a step that changes an account by its claim, and emits `events` if it ends as `emittedAs`. They are in the feed, as pending,
-   * before the step begins: if the writer dies, or the outcome is unknown, readers of the feed look at the claim.
+   * Runs an LWT on an account, and emits `events` if its outcome is `emittedAs`. The events are written as pending
+   * first. If the writer crashes or the outcome is unknown, feed readers resolve them from the claim.
    */
   withEvents<Outcome extends string>(
     emittedAs: NoInfer<Outcome>,
     change: { readonly account: { readonly normalizedEmail: string }; readonly events: readonly AccountEvent[] },
-    /** Must decide nothing after its deadline. */
+    /** Must not start an LWT after the deadline. */
     step: (deadline: number) => Promise<Outcome>,
   ): Promise<Outcome>;
-  /** Each event at least once: if its writer hung during the change, the event may come twice. */
+  /** Delivery is at least once: an event may be duplicated if its writer stalled during the change. */
   after(cursor: string | undefined, limit: number): Promise<readonly StoredAccountEvent[]>;
 }
 
 const HOUR_MS = 3_600_000;
 const MS_DIGITS = 15;
 const COUNT_DIGITS = 6;
-/** Length of the id that separates writers of the same millisecond: with equal cursors, the later event would overwrite the earlier one. */
+/**
+ * Length of the writer id in a cursor. Without it, events of two writers in the same millisecond could overwrite each
+ * other.
+ */
 const WRITER_BYTES = 8;
 
 /**
- * An event gets its cursor before it is written, and its change is decided after that. Events are withheld until no step can still write an
- * earlier one, or be undecided: 4 s in which the last attempt begins, 2 s for each of two writes, and as much again for slow
- * writes and for ring nodes whose clocks differ.
+ * Delay before readers see an event. A cursor is assigned before the event is written and its LWT runs, so readers wait
+ * until no earlier event can still be in flight: 4 s until the last attempt starts, 2 s for each of two writes, and
+ * about as much again for slow writes and clock skew between nodes.
  */
 const WITHHELD_MS = 15_000;
 
-/** A writer or a ring node that hung may decide later than that: a change that has not happened by now never will. */
+/** A stalled writer or node can apply a change later than that. After this time, a pending event is dropped. */
 const UNDECIDED_MS_MAX = 120_000;
 
-/** More hours than events are stored for. */
+/** Exceeds the event retention, so one read returns every hour. */
 const HOURS_MAX = EVENT_SECONDS / 3600 + 24;
 
 type FeedContext = Pick<StoreContext, 'client' | 'region' | 'now' | 'stepMsMax'>;
@@ -59,8 +62,8 @@ export function createEventFeed(context: FeedContext): EventFeed {
   const { placed, write, drop } = createEventWriter(context);
 
   /**
-   * Whether an event is to be delivered now. A pending one is resolved by its account's claim, as if its writer had confirmed or dropped it. While
-   * the change may still happen, the event gets a later cursor, so that those after it need not wait.
+   * Whether to deliver an event now. A pending event is committed or dropped according to the account's claim. If its
+   * change could still be applied, the event is requeued with a later cursor, so that it does not block the feed.
    */
   const hasHappened = async (row: Row, event: StoredAccountEvent, now: number): Promise<boolean> => {
     const pendingEmail = textOf(row, 'pending_email');
@@ -119,20 +122,23 @@ export function createEventFeed(context: FeedContext): EventFeed {
 }
 
 interface Written {
-  /** The e-mail whose claim shows whether the change happened. @default it did */
+  /**
+   * Marks the event as pending. This email's claim shows whether the change was applied. @default the event is
+   * committed
+   */
   readonly pendingEmail?: string;
   /** The timestamp of the version that is overwritten. */
   readonly after?: number;
 }
 
-/** Gives single events their cursors, writes them, and drops them. */
+/** Assigns cursors to events, and writes or drops them. */
 function createEventWriter({ client, region }: FeedContext) {
   const writer = randomBytes(WRITER_BYTES).toString('hex');
   const seconds = EVENT_SECONDS;
   let count = 0;
   let hourWritten = Number.NaN;
   return {
-    /** @param firstPlacedAt the time of the first cursor, for events that already had one */
+    /** @param firstPlacedAt the time of the original cursor, when requeuing events. */
     placed: async (events: readonly AccountEvent[], firstPlacedAt?: number): Promise<readonly StoredAccountEvent[]> => {
       const ms = cursorAt(await ringTime(client));
       const first = firstPlacedAt === undefined ? [] : [firstPlacedAt];
@@ -155,13 +161,13 @@ function createEventWriter({ client, region }: FeedContext) {
   };
 }
 
-/** The ring's time in ms. Cursors use this clock, and not that of a writer or reader. */
+/** Reads Cassandra's clock, in ms. Cursors use it so that they do not depend on the clocks of writers and readers. */
 async function ringTime(client: Pick<RingClient, 'read'>): Promise<number> {
   const [row] = await client.read(STATEMENTS.readTime, []);
   return numberOf(row, 'ms');
 }
 
-/** The cursor before all events of a moment, in ms. */
+/** Returns the cursor that precedes all events at the given epoch ms. */
 export function cursorAt(ms: number): string {
   return String(ms).padStart(MS_DIGITS, '0');
 }
@@ -170,7 +176,7 @@ function cursorTime(cursor: string): number {
   return Number(cursor.slice(0, MS_DIGITS));
 }
 
-/** When an event got its first cursor; it may have a later one by now. */
+/** Returns the time of an event's original cursor, before any requeuing. */
 function firstCursorOf(cursor: string): number {
   const [placed, , , first = placed] = cursor.split('-');
   return Number(first);
@@ -180,7 +186,7 @@ function hourOf(cursor: string): number {
   return Math.floor(cursorTime(cursor) / HOUR_MS);
 }
 
-/** All events after a cursor, pending or not, hour by hour, read in parts of `limit`. */
+/** Yields all events after a cursor, including pending ones, hour by hour in pages of `limit`. */
 async function* rowsAfter(
   { client, region }: FeedContext,
   { cursor = '', limit }: { cursor: string | undefined; limit: number },
@@ -197,13 +203,14 @@ async function* rowsAfter(
   }
 }
 
-/** Whether the change of an event has happened, as the claim of the account's e-mail shows. */
+/** Whether the account's claim shows that the event's change was applied. */
 function isTrue({ kind, uid, details }: AccountEvent, claim: Row | undefined): boolean {
   if (kind === 'delete') return !isLive(claim, uid);
-  // If the account has ended since, another event says so.
+  // If the account was deleted since, a separate event reports that.
   if (!isLive(claim, uid)) return false;
   if (kind === 'verified') return claim['verified'] === true;
-  // Older credentials are dead if this password was set, and also if later ones were, which hide whether this one was.
+  // Later password changes hide whether this one was applied. Older credentials are revoked either way, so the event is
+  // delivered.
   const generation = Number(details['generation']);
   return numberOf(claim, 'generation') === generation || numberOf(claim, 'previous_generation') >= generation;
 }

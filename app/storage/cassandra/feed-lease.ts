@@ -1,4 +1,4 @@
-/** The lease for reading a region's feed, and the cursor up to which it was read: one row, changed by compare and swap. */
+/** The lease and checkpoint cursor of a feed consumer, stored in one row and updated by compare-and-swap. */
 
 import type { AccountStore } from '../ports.ts';
 import { readRow } from './claims.ts';

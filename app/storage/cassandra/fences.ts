@@ -1,9 +1,9 @@
-/** The region that operators have fenced, known within seconds. */
+/** Polls `picl.fences` for the region that an operator has fenced (declared lost). */
 
 import type { Log } from '../../platform/log.ts';
 import type { RingClient } from './ring-client.ts';
 
-/** The fences as they were last read, however long ago. */
+/** The fence state from the last successful read, however old. */
 export interface Fences {
   isFenced(region: string): boolean;
   close(): void;
@@ -19,10 +19,11 @@ export interface Fence {
 type FenceRow = Readonly<Partial<Record<'region' | 'fenced' | 'at' | 'reason', unknown>>>;
 
 /**
- * The one fence that is valid. When two regions are cut off from each other, each may be fenced in the other; if both fences were valid, neither
- * region would serve once they are connected again. So the older one is valid, and the younger void: the same rows give the same result everywhere.
- * @param rows all of `picl.fences`.
- * @param serving regions that serve, whose fences count: the fence of a region that was lost for good would void all later ones. Empty: unknown.
+ * Returns the one fence in effect. During a partition, each region may be fenced in the other. If both fences applied,
+ * neither region would serve after reconnecting, so the oldest wins. The result is deterministic for the same rows.
+ * @param rows all rows of `picl.fences`.
+ * @param serving the serving regions, or empty if unknown. Other regions are ignored, because the fence of a removed
+ * region would override all later fences.
  */
 export function activeFence(rows: readonly FenceRow[], serving: readonly string[]): Fence | undefined {
   const [oldest] = rows
@@ -35,20 +36,22 @@ export function activeFence(rows: readonly FenceRow[], serving: readonly string[
 interface FencesOptions {
   readonly client: Pick<RingClient, 'read' | 'dataCentres'>;
   readonly log: Log;
-  /** The longest pause; each is up to a quarter shorter, so that services do not read all at once. @default 2000 */
+  /** Poll interval. Jitter shortens it by up to 25%, so that services do not poll simultaneously. @default 2000 */
   readonly everyMs?: number;
 }
 
 const EVERY_MS = 2000;
 const SHORTER_MAX = 0.25;
-/** The first read and every fifteenth after it ask all regions: a region that was cut off has not received the fence against it. */
+/**
+ * The first poll and every 15th after it read all regions, because a partitioned region may have missed its own fence.
+ */
 const ALL_REGIONS_EVERY = 15;
 export const FENCES = "SELECT region, fenced, at, reason FROM picl.fences WHERE scope = 'all' LIMIT 100";
 
 /**
- * Reads the fences, and repeats that until closed. All regions are asked now and then, and always while there is a fence: if
- * this region was fenced as well, it knows that one read after the regions are connected again.
- * @throws StoreUnavailable when the first read fails.
+ * Polls the fences until closed. Reads all regions periodically, and on every poll while a fence is active. So if this
+ * region was fenced too, it finds out one poll after the partition heals.
+ * @throws StoreUnavailable if the first read fails.
  */
 export async function openFences({ client, log, everyMs = EVERY_MS }: FencesOptions): Promise<Fences> {
   let active: Fence | undefined;
@@ -72,7 +75,7 @@ export async function openFences({ client, log, everyMs = EVERY_MS }: FencesOpti
   const lookLater = () => {
     if (isClosed) return;
     timer = setTimeout(
-      // After a failed read the known fences stay; the client logs the failure.
+      // If a poll fails, keep the last known state. The client logs the failure.
       () =>
         refresh()
           .catch(() => undefined)

@@ -1,4 +1,7 @@
-/** Walks through all accounts and the directory: writes what a writer left undone when it died, deletes expired sign-ups, and forgets accounts that ended long ago. */
+/**
+ * Background scan of accounts and the uid-to-email index. It repairs writes that a crash interrupted, deletes expired
+ * sign-ups, and purges long-deleted accounts.
+ */
 
 import { randomUUID } from 'node:crypto';
 import { isExpiredSignUp } from '../../accounts/sign-up-marks.ts';
@@ -12,15 +15,15 @@ import type { RingClient, Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 
 type JanitorClient = Pick<RingClient, 'read' | 'write' | 'decide' | 'timestamp'>;
-/** Looks after one row. @returns whether it wrote anything */
+/** Processes one row. @returns whether it wrote anything. */
 type Look = (row: Row, now: number) => Promise<boolean>;
 
-/** Rows of a table that one call looks at, at most. */
+/** Maximum rows scanned per table and call. */
 const ROWS_MAX = 200;
 
 /**
- * Checks all accounts and all entries of the directory, a part with each call, and begins again after the last.
- * @returns a step that resolves to the number of rows for which it wrote something.
+ * Creates the janitor. Each call scans the next page of accounts and index entries, and wraps around at the end.
+ * @returns a function that resolves to the number of rows changed.
  */
 export function createJanitor(
   client: JanitorClient,
@@ -51,13 +54,14 @@ export function createJanitor(
 interface Walk {
   readonly first: string;
   readonly after: string;
-  /** The column of the table's key. */
+  /** The partition key column. */
   readonly key: string;
   readonly look: Look;
 }
 
 function createWalk(client: JanitorClient, { first, after, key, look }: Walk) {
-  // A random start: each process begins with another part, and one that restarts often does not check the same rows again and again.
+  // Start at a random token, so that processes cover different ranges and frequent restarts do not rescan the same
+  // rows.
   let last: string | undefined = randomUUID();
   return async (now: number, limit: number): Promise<number> => {
     const rows =
@@ -86,13 +90,13 @@ async function deleteIfExpired(store: Pick<AccountStore, 'deleteAccount'>, row: 
 async function lookAfterAccount(client: JanitorClient, row: Row, now: number): Promise<boolean> {
   const normalizedEmail = textOf(row, 'normalized_email');
   const uid = textOf(row, 'uid');
-  // No store writes an account without a uid. If there were one, it must not end each walk.
+  // Accounts always have a uid. Skip a malformed row, so that it cannot abort every scan.
   if (uid === '') return false;
   if (isLive(row)) return repairEntry(client, { uid, normalizedEmail });
   return isForgettable(row, now) && ifAllAnswer(() => forgetEndedAccount(client, { normalizedEmail, now }));
 }
 
-/** An entry whose account has ended, or was never made, has an address that nobody needs. */
+/** Clears the email from an index entry whose account was deleted or never created. */
 async function lookAfterEntry(client: JanitorClient, row: Row): Promise<boolean> {
   const entry = lastingEntry(row);
   if (entry === undefined) return false;
@@ -110,7 +114,7 @@ async function lookAfterEntry(client: JanitorClient, row: Row): Promise<boolean>
   });
 }
 
-/** What needs other regions waits for a later walk while they do not answer, and holds up nothing else. */
+/** Runs work that needs other regions. If they are unavailable, leaves it for a later scan. */
 async function ifAllAnswer(work: () => Promise<boolean>): Promise<boolean> {
   try {
     return await work();

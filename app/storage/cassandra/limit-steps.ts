@@ -1,4 +1,4 @@
-/** The counters of the abuse limits: rows of the region that expire, changed by compare and swap. */
+/** Rate limit counters on Cassandra: per-region rows with a TTL, updated by compare-and-swap. */
 
 import { StoreUnavailable } from '../errors.ts';
 import type { AccountStore } from '../ports.ts';
@@ -12,9 +12,9 @@ import type { Row } from './ring-client.ts';
 import { LIMIT_ROW, STATEMENTS } from './statements.ts';
 import { classifyByChange, deadlineOf, decide, pause, type StoreContext } from './step.ts';
 
-/** How often another caller may be faster. */
+/** Maximum attempts when concurrent callers win the race. */
 const ATTEMPTS_MAX = 40;
-/** A counter that was taken back: all zero is the same as absent. */
+/** A cleared counter. All zeros is equivalent to a missing row. */
 const NOTHING: LimitRecord = { hits: 0, windowStartedAt: 0, blockedUntil: 0, expiresAt: 0 };
 
 const seenLimit = readsSeen(LIMIT_ROW);
@@ -44,7 +44,7 @@ async function changeLimit(
     ({ row } = decided);
     await pause();
   }
-  throw new StoreUnavailable(`a counter was changed by others ${ATTEMPTS_MAX} times: too many callers for one key`);
+  throw new StoreUnavailable(`a counter was modified concurrently ${ATTEMPTS_MAX} times: too many callers for one key`);
 }
 
 interface LimitChange {

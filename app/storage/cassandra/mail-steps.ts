@@ -1,6 +1,6 @@
 /**
- * The queue of mails on the ring. Nothing is deleted from it, since readers would have to skip the tombstones: rows are
- * appended by region and minute, the row of a sent mail is emptied, and all rows of a minute expire together.
+ * The email queue on Cassandra, partitioned by region and minute. Rows are never deleted, because readers would have to
+ * scan the tombstones. Instead, a sent email's row is blanked, and each partition expires by TTL.
  */
 
 import {
@@ -33,7 +33,10 @@ export function createMailSteps({ client, region }: Pick<StoreContext, 'client' 
   const places = placesOfNewestMinute();
   const newest = ({ uid, kind }: MailEntry) => readRow(client, STATEMENTS.readNewestMail, { uid, kind });
   const isNewest = async (mail: MailEntry) => textOf(await newest(mail), 'id') === mail.id;
-  /** The timestamp of a mail's row is the time when it was queued: a later delete overwrites it, also by a clock that is behind. */
+  /**
+   * A row's write timestamp is its enqueue time, so that blanking it can use a later timestamp even if the local clock
+   * is behind.
+   */
   const writtenAt = ({ takenAt }: MailEntry) => takenAt * 1000;
   const empty = (mail: MailEntry) => {
     const key = { region, minute: minuteOf(mail), id: mail.id };
@@ -88,7 +91,10 @@ export function createMailSteps({ client, region }: Pick<StoreContext, 'client' 
   };
 }
 
-/** The mails of the newest minute that came through this process and wait, oldest first: counting all would cost too much. */
+/**
+ * Tracks the pending emails that this process queued in the current minute, oldest first. Counting the whole queue
+ * would be too expensive.
+ */
 function placesOfNewestMinute() {
   let newest = 0;
   const taken = new Map<string, MailEntry>();
@@ -98,7 +104,7 @@ function placesOfNewestMinute() {
   };
   return {
     leave,
-    /** @returns the mail that is dropped, when there are too many */
+    /** @returns the email to drop, if the limit is exceeded. */
     take: ({ id, uid, kind, takenAt }: MailEntry, waitingMax: number): MailEntry | undefined => {
       const mail = { id, uid, kind, takenAt };
       if (minuteOf(mail) !== newest) taken.clear();

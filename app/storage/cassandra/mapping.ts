@@ -1,4 +1,7 @@
-/** Maps records to tables: each column is declared once, with how its value is read and written, and statements are generated from that. */
+/**
+ * A small row mapper. Each column is declared once with its conversions, and CQL fragments are generated from the
+ * declarations.
+ */
 
 import type { NamedValues, Row, Value } from './ring-client.ts';
 
@@ -6,7 +9,7 @@ export interface Column<Member> {
   readonly name: string;
   read(value: Value | undefined): Member;
   write(member: Member): unknown;
-  /** The literal of an empty column: null is never written. */
+  /** The CQL literal for an empty value. Null is never written. */
   readonly empty: string;
 }
 
@@ -26,7 +29,7 @@ export function flag(name: string): Column<boolean> {
   return { name, read: (value) => value === true, write: asItIs, empty: 'false' };
 }
 
-/** Null is stored as the empty text. */
+/** Null is stored as an empty string. */
 export function textOrNull(name: string): Column<string | null> {
   const read = (value: unknown) => (typeof value === 'string' && value !== '' ? value : null);
   return { name, read, write: (member) => (member === null ? '' : member), empty: "''" };
@@ -44,7 +47,7 @@ export function numberOrNull(name: string): Column<number | null> {
   return { name, read, write: (member) => (member === null ? 0 : member), empty: '0' };
 }
 
-/** A whole number of any size, stored as text. */
+/** An integer of any size, stored as text. */
 export function bigNumber(name: string): Column<bigint> {
   return { name, read: (value) => BigInt(typeof value === 'string' ? value : 0), write: String, empty: "''" };
 }
@@ -54,10 +57,10 @@ export function json<Parsed>(name: string): Column<Parsed> {
   return { name, read: (value) => JSON.parse(String(value)), write: (member) => JSON.stringify(member), empty: "''" };
 }
 
-/** Makes a function that converts a row to a record. */
+/** Creates a function that converts a row to a record. */
 export function reads<Stored>(columns: Columns<Stored>): (row: Row) => Stored {
   const all = Object.entries<Column<unknown>>(columns).map(([member, { name, read }]) => ({ member, name, read }));
-  // A copy has its final shape at once; an empty object would change shape with each field.
+  // Copying a template gives the record its final V8 shape at once, instead of one transition per field.
   const blank = Object.fromEntries<unknown>(all.map(({ member }) => [member, undefined]));
   return (row) => {
     const record = { ...blank };
@@ -66,7 +69,7 @@ export function reads<Stored>(columns: Columns<Stored>): (row: Row) => Stored {
   };
 }
 
-/** Makes a function that converts a record to the values of a statement, by column. */
+/** Creates a function that converts a record to statement parameters, keyed by column. */
 export function writes<Stored>(columns: Columns<Stored>): (record: Stored) => NamedValues {
   const all = Object.entries<Column<unknown>>(columns);
   return (record) => {
@@ -79,18 +82,18 @@ export function writes<Stored>(columns: Columns<Stored>): (record: Stored) => Na
   };
 }
 
-/** The same for a part of a record: a missing member leaves its column unchanged. */
+/** Like {@link writes}, for a partial record. A missing field leaves its column unchanged. */
 export function writesParts<Stored>(columns: Columns<Stored>): (part: Partial<Stored>) => NamedValues {
   return writes(columns as Columns<Partial<Stored>>);
 }
 
-/** Makes a function for the values of a condition made by {@link unchanged}. */
+/** Creates a function that extracts the `seen_` parameters for an {@link unchanged} condition from a row. */
 export function readsSeen(columns: Named): (row: Row) => NamedValues {
   const all = namesOf(columns).map((name) => [name, `seen_${name}`] as const);
   return (row) => Object.fromEntries(all.map(([name, seen]) => [seen, row[name]]));
 }
 
-/** All columns of a record, or some of them. */
+/** A column mapping, or a list of column names. */
 type Named = Readonly<Record<string, Pick<Column<unknown>, 'name' | 'empty'>>> | readonly string[];
 
 export function namesOf(columns: Named): readonly string[] {

@@ -1,4 +1,7 @@
-/** Migrates the ring to this release's schema, by numbered steps that the ring records: safe from several machines at once, and after a crash. */
+/**
+ * Runs the numbered Cassandra schema migrations. It is safe to run from several hosts at once, and to rerun after a
+ * crash.
+ */
 
 import { randomUUID } from 'node:crypto';
 import { StoreUnavailable } from '../errors.ts';
@@ -7,11 +10,11 @@ import { type AgreementParts, awaitAgreement } from './schema-agreement.ts';
 import { recordedMigrations, refuseOtherHistory, type SchemaReader, SchemaRefused } from './schema-version.ts';
 import { isDecided, type Statement, watchSigns } from './signs-of-life.ts';
 
-/** A connection to one ring node, with a role that may change the schema. */
+/** A connection to one Cassandra node, with a role that may change the schema. */
 export interface SchemaSession extends SchemaReader {
-  /** Runs a statement that changes the schema, once, and waits for at most STATEMENT_MS_MAX until it has ended. */
+  /** Runs a DDL statement without retries, and waits up to STATEMENT_MS_MAX. */
   change(cql: string): Promise<void>;
-  /** A conditional statement at SERIAL, or a read at SERIAL. @throws StoreUnavailable that says whether it may have happened. */
+  /** Runs an LWT or a read at SERIAL. @throws StoreUnavailable, with `outcomeUnknown` if it may have been applied. */
   decide(cql: string, parameters: readonly unknown[]): Promise<readonly Readonly<Record<string, unknown>>[]>;
 }
 
@@ -19,30 +22,34 @@ export interface MigrationProgress {
   /** For example `0001-accounts`. */
   readonly step: string;
   readonly state: 'running' | 'ran' | 'waiting' | 'taken-over';
-  /** The host and process that run the migration, if it is another one. */
+  /** The host and process that holds the lock, unless it is this process. */
   readonly runner?: string;
 }
 
 export interface MigrateParts extends AgreementParts {
-  /** The name of this runner, for others who wait: for example a host's name and a process id. */
+  /** Identifies this process to others that wait for the lock, for example by host name and pid. */
   readonly runner: string;
   readonly onProgress: (progress: MigrationProgress) => void;
-  /** @default this release's */
+  /** @default the migrations of this release */
   readonly migrations?: readonly Migration[];
-  /** A step whose runner gave no sign of life for so long is taken over. @default 300,000 */
+  /** A migration is taken over if its runner sends no heartbeat for this long. @default 300,000 */
   readonly silentMsMax?: number;
 }
 
-/** How long one statement may take. Far less than SILENT_MS_MAX: a runner whose step is taken over must have stopped by then. */
+/**
+ * Timeout of one statement. It is far below SILENT_MS_MAX, so that a runner has stopped before its lock is taken over.
+ */
 export const STATEMENT_MS_MAX = 30_000;
-/** A runner gives no sign of life while it waits for a statement, and then for schema agreement: 210 s at most. */
+/**
+ * A runner sends no heartbeat while it waits for a statement and then for schema agreement, which takes up to 210 s.
+ */
 const SILENT_MS_MAX = 300_000;
 const POLL_MS = 1000;
 const UNKNOWN_OUTCOMES_MAX = 10;
 
 /**
- * The table's id is a constant: if two machines created the table at once with random ids, the ring would have two tables
- * of one name.
+ * The table id is fixed. If two hosts created the table concurrently with random ids, the cluster would have two tables
+ * with the same name.
  */
 const RECORD = `CREATE TABLE IF NOT EXISTS picl_claims.schema_migrations (
   number int PRIMARY KEY,
@@ -56,12 +63,12 @@ const RECORD = `CREATE TABLE IF NOT EXISTS picl_claims.schema_migrations (
 ) WITH ID = 5f0c1d4e-6b1a-4c0e-9d53-7a1be0c2d001
   AND comment = 'which steps the schema has seen; conditional writes at SERIAL only'`;
 
-/** Another process took a step over while this one gave no sign of life. Nothing is lost: the other one runs it. */
+/** This process missed its heartbeats, and another process took over the migration and will complete it. */
 class MigrationLost extends Error {
   override readonly name = 'MigrationLost';
 }
 
-/** Names of the steps that the ring has not completed. Changes nothing. @throws SchemaRefused */
+/** Lists the migrations that have not completed. Read-only. @throws SchemaRefused */
 export async function pendingSteps(
   session: SchemaReader,
   migrations: readonly Migration[] = MIGRATIONS,
@@ -74,10 +81,10 @@ export async function pendingSteps(
 }
 
 /**
- * Runs pending steps, in order, each with schema agreement in the whole ring before and after it. Of two machines one runs a step and the
- * other waits for it; a step whose runner died is run again.
- * @returns the steps that this process ran.
- * @throws SchemaRefused, SchemaDisagreement, MigrationLost, or any error of the session. It can be run again.
+ * Runs pending migrations in order, and waits for schema agreement before and after each. A lock ensures that one
+ * process runs a migration while others wait. If that process crashes, the migration is rerun.
+ * @returns the migrations that this process ran.
+ * @throws SchemaRefused, SchemaDisagreement, MigrationLost, or any session error. Retrying is safe.
  */
 export async function migrateRing(session: SchemaSession, parts: MigrateParts): Promise<readonly string[]> {
   const { migrations = MIGRATIONS } = parts;
@@ -100,13 +107,13 @@ async function makeRecord(session: SchemaSession, parts: MigrateParts): Promise<
     [],
   );
   if (keyspace.length === 0)
-    throw new SchemaRefused({ what: 'the ring has no keyspace picl_claims', remedy: 'run picl-idp cluster init' });
+    throw new SchemaRefused({ what: 'the cluster has no keyspace picl_claims', remedy: 'run picl-idp cluster init' });
   await awaitAgreement(session, parts);
   await session.change(RECORD);
   await awaitAgreement(session, parts);
 }
 
-/** The lock on a step: each sign of life updates `at`. */
+/** The lock on a migration. Each heartbeat updates `at`. */
 interface Claim {
   readonly owner: string;
   at: number;
@@ -119,7 +126,7 @@ interface MigrationState {
   readonly at: number;
 }
 
-/** Waits until this process has the lock on a step. @returns undefined when another process has completed it. */
+/** Waits for the lock on a migration. @returns undefined if another process has completed the migration. */
 async function claimStep(
   session: SchemaSession,
   migration: Migration,
@@ -132,7 +139,8 @@ async function claimStep(
   const attempt = async (statement: Statement) => {
     if (await isDecided(session, statement)) return;
     unknownOutcomes += 1;
-    if (unknownOutcomes > UNKNOWN_OUTCOMES_MAX) throw new StoreUnavailable(`the ring does not say who runs ${step}`);
+    if (unknownOutcomes > UNKNOWN_OUTCOMES_MAX)
+      throw new StoreUnavailable(`cannot determine which process holds the lock on ${step}`);
     await sleep(POLL_MS);
   };
   for (;;) {
@@ -162,7 +170,8 @@ async function runStep(
   try {
     let asked: unknown;
     for (const statement of migration.statements) {
-      // This ring node may have schema changes that others lack: wait for agreement whenever the session is on another node than before.
+      // Nodes may differ in which schema changes they have, so wait for agreement whenever the session moves to another
+      // coordinator.
       const node = await nodeAsked(session);
       if (node !== asked) await awaitAgreement(session, parts);
       asked = node;
@@ -179,7 +188,7 @@ async function runStep(
   parts.onProgress({ step, state: 'ran' });
 }
 
-/** The ring node that a session is connected to: a load balancer may connect it to another one at any time. */
+/** Returns the coordinator's host id. A load balancer can move the session to another node at any time. */
 async function nodeAsked(session: SchemaReader): Promise<unknown> {
   const [local] = await session.read('SELECT host_id FROM system.local', []);
   return local?.['host_id'];
@@ -203,7 +212,7 @@ async function giveSign(
   const standing = await migrationStateOf(session, migration);
   if (standing?.owner !== claim.owner || standing.at !== at || standing.state !== state) {
     throw new MigrationLost(
-      `${titleOf(migration)} is run by ${standing?.runner ?? 'nobody'} now: run this again to wait for its end`,
+      `${titleOf(migration)} was taken over by ${standing?.runner ?? 'an unknown process'}: rerun this command to wait for it to finish`,
     );
   }
   claim.at = at;

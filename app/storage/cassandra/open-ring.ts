@@ -1,4 +1,4 @@
-/** Opens a region's ring for a service: connects, checks schema and settings, and watches for fences. */
+/** Connects a service to Cassandra in its region, validates the schema and settings, and starts polling for fences. */
 
 import { createLogPace, type Log } from '../../platform/log.ts';
 import { createMicrosecondClock } from './clock.ts';
@@ -18,18 +18,18 @@ interface OpenRingOptions {
 }
 
 export interface Ring {
-  /** Closing it closes the ring. */
+  /** Closing the client also stops the fence polling. */
   readonly client: RingClient;
   readonly confirmations: Confirmations;
 }
 
-/** Faults of one kind are logged at most this often, and not for each request. */
+/** Minimum interval between log entries for the same kind of failure. */
 const LOG_EVERY_MS = 60_000;
 
 /**
- * Opens a ring, once a quorum of the region's ring nodes answers, its schema fits this release and
- * the settings have the addresses of ring nodes themselves.
- * @throws StoreUnavailable that says what is wrong and what to do, also for `describeRingFault`.
+ * Connects to Cassandra. Requires a local quorum, a schema that is compatible with this release, and contact points
+ * that are the nodes' own addresses.
+ * @throws StoreUnavailable with the problem and the fix, which `describeRingFault` can extract.
  */
 export async function openRing({ settings, now, log }: OpenRingOptions): Promise<Ring> {
   const connectionErrors = new Map<string, unknown>();
@@ -61,7 +61,7 @@ async function inspectRing(driver: RingDriver, { settings, now, log }: OpenRingO
     requestsMax: settings.CASSANDRA_REQUESTS_MAX,
     requestMsMax: settings.CASSANDRA_REQUEST_MS_MAX,
     timestamp: createMicrosecondClock({ now }),
-    // Until the ring is open, its opener reports faults.
+    // During startup, failures are thrown to the caller instead of logged here.
     report: (fault, error) => isOpen && teller(fault, error),
   });
   await checkSchema(client);
@@ -78,7 +78,7 @@ async function inspectRing(driver: RingDriver, { settings, now, log }: OpenRingO
   return { client: unlessFenced(client, { fences, dataCentre }), confirmations };
 }
 
-/** Refuses settings with which requests would go to any ring node, or silently to those of another region. */
+/** Rejects contact points that would send requests to arbitrary nodes, or silently to another region. */
 function refuseOthers(
   answerers: Awaited<ReturnType<RingDriver['answerers']>>,
   strangers: ReturnType<RingDriver['strangers']>,
@@ -90,16 +90,16 @@ function refuseOthers(
   if (stranger === undefined) return;
   throw ringUnavailable({
     kind: 'data-centre',
-    what: `ring node ${stranger.address} is in data centre ${stranger.dataCentre}, not in ${dataCentre}`,
-    remedy: "CASSANDRA_DATA_CENTRE must be this region's, and CASSANDRA_CONTACT_POINTS name ring nodes of it alone",
+    what: `Cassandra node ${stranger.address} is in data center ${stranger.dataCentre}, not in ${dataCentre}`,
+    remedy: 'set CASSANDRA_DATA_CENTRE to this region, and list only its nodes in CASSANDRA_CONTACT_POINTS',
   });
 }
 
-/** Refuses all requests while this region is fenced: other regions go on without it, so its data may be outdated. */
+/** Rejects all requests while this region is fenced. Other regions continue without it, so its data may be stale. */
 function unlessFenced(client: RingClient, { fences, dataCentre }: { fences: Fences; dataCentre: string }): RingClient {
   const refuseFenced = () => {
     if (!fences.isFenced(dataCentre)) return;
-    const remedy = `picl-idp region unfence ${dataCentre}, once its ring nodes have what was written without them`;
+    const remedy = `repair the region's Cassandra nodes, then run picl-idp region unfence ${dataCentre}`;
     throw ringUnavailable({ kind: 'fenced', what: `region ${dataCentre} is fenced`, remedy });
   };
   return {
@@ -128,6 +128,7 @@ function createTeller({ now, log }: Pick<OpenRingOptions, 'now' | 'log'>) {
   return ({ kind, what, remedy }: RingFault, error: unknown) => {
     const mayLog = paces.get(kind) ?? createLogPace({ everyMs: LOG_EVERY_MS, now });
     paces.set(kind, mayLog);
-    if (mayLog()) log.error({ fault: kind, reason: what, remedy, err: causeOf(error) }, 'requests to the ring fail');
+    if (mayLog())
+      log.error({ fault: kind, reason: what, remedy, err: causeOf(error) }, 'Cassandra requests are failing');
   };
 }

@@ -1,4 +1,7 @@
-/** Reads from the ring, for webheads and dbwriters. A refusal is confirmed with every region before it is returned. */
+/**
+ * The Cassandra account reader for webheads and dbwriters. A result that would reject a request is first confirmed in
+ * all regions.
+ */
 
 import { createWorkQueue, QueueFull } from '../../platform/work-queue.ts';
 import type { StoreUnavailable } from '../errors.ts';
@@ -29,14 +32,20 @@ import { createMailReader } from './mail-steps.ts';
 import type { RingClient, Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 
-/** Sessions of one account that are read at once. */
+/** Concurrent session reads per list. */
 const SESSIONS_AT_ONCE = 16;
-/** For all accounts together: a small part of the requests in flight, so that an account with many devices does not block others. */
+/**
+ * Concurrent session reads across all lists. This is a small share of the client's limit, so that large lists do not
+ * starve other requests.
+ */
 const SESSIONS_AT_ONCE_IN_ALL = 64;
 const SESSIONS_WAITING_MAX = 1024;
-/** As long as the ring has for its answer. */
+/** Matches the default Cassandra request timeout. */
 const SESSIONS_WAIT_MS_MAX = 2000;
-/** Concurrent reads of lists for one account: further reads are refused at once, so that other accounts' reads need not wait. */
+/**
+ * Concurrent list requests per account. Further ones are rejected immediately, so that they do not delay other
+ * accounts.
+ */
 const LISTS_OF_ONE_MAX = 16;
 
 interface CassandraReaderOptions {
@@ -44,11 +53,11 @@ interface CassandraReaderOptions {
   readonly confirmations: Confirmations;
 }
 
-/** Makes a reader of an open client. Closing the reader closes the client. */
+/** Creates a reader on a connected client. Closing the reader closes the client. */
 export function createCassandraReader(context: CassandraReaderOptions): AccountReader {
   const { client } = context;
   const sessions = limitConcurrency(client);
-  /** The number of current reads, by uid. */
+  /** List requests in flight, by uid. */
   const lists = new Map<string, number>();
   const listOf = async <Listed>(uid: string, read: () => Promise<Listed>): Promise<Listed> => {
     const before = lists.get(uid) ?? 0;
@@ -93,7 +102,7 @@ export function createCassandraReader(context: CassandraReaderOptions): AccountR
         const listed = await client.read(STATEMENTS.readAccountSessions, { uid });
         const ids = listed.map((row) => textOf(row, 'stored_id'));
         const living: SessionRecord[] = [];
-        // Further rows are read only if some of the first are dead.
+        // A second batch is needed only if the first contains revoked sessions.
         while (ids.length > 0 && living.length < SESSIONS_MAX) {
           const next = ids.splice(0, SESSIONS_MAX);
           const found = await readSessions(sessions, next);
@@ -116,7 +125,7 @@ function recordOf(claim: Row | undefined) {
   return claim === undefined ? undefined : accountRecord(claim);
 }
 
-/** The account of a token; undefined without a read for a dead one. */
+/** Reads a token's account. Skips the read and returns undefined if the token is revoked. */
 async function accountOf(
   context: ReadingContext,
   token: Parameters<typeof claimOfToken>[1] & { deadAt: number | null },
@@ -126,9 +135,9 @@ async function accountOf(
 }
 
 /**
- * When a newer token of the same kind and account replaced this one, which is its death.
- * A token is written after the pointer to it, which is read in the region where the token was found. So if the pointer names another token,
- * either that one is newer, or the pointer to this one has not arrived in this region yet: all regions together know which.
+ * Returns when a newer token of the same kind replaced this one, or null. The `newest_tokens` pointer is written before
+ * the token. If the local pointer names another token, either that token is newer or the pointer has not replicated
+ * yet, so a read in all regions decides.
  */
 async function replacedAt(
   { client, confirmations }: ReadingContext,
@@ -143,8 +152,8 @@ async function replacedAt(
 }
 
 /**
- * A device exists if its session lives, refers to it, and has the account's generation.
- * A generation that this region does not know yet is accepted: it can only be newer.
+ * Lists the devices whose session is live, points back to the device, and has the account's generation. A higher
+ * generation is accepted too, because it means that the local account row is stale.
  */
 async function devicesOf(
   { client, sessions: sessionClient }: Record<'client' | 'sessions', ReadingContext['client']>,
@@ -173,12 +182,12 @@ async function devicesOf(
     .slice(0, DEVICES_MAX);
 }
 
-/** Whether a session lives and belongs to the device. */
+/** Whether a session is live and belongs to the device. */
 export function isHeldBy(session: SessionRecord, device: Pick<DeviceRecord, 'uid' | 'id'>): boolean {
   return session.deadAt === null && session.deviceId === device.id && session.uid === device.uid;
 }
 
-/** Sessions by their stored ids, a few at a time. */
+/** Reads sessions by stored id, with limited concurrency. */
 async function readSessions(
   client: Pick<RingClient, 'read'>,
   ids: readonly string[],
@@ -196,13 +205,13 @@ async function readSessions(
   try {
     await Promise.all(Array.from({ length: SESSIONS_AT_ONCE }, readNext));
   } finally {
-    // If one read fails there is no list, so the rest need not be read.
+    // One failed read fails the whole list, so cancel the remaining reads.
     waiting.length = 0;
   }
   return sessions;
 }
 
-/** A client whose reads are queued: a limited number is in flight, a limited number waits, and a further one is refused. */
+/** Wraps a client in a bounded queue. Reads are rejected when the queue is full. */
 function limitConcurrency(client: ReadingContext['client']): ReadingContext['client'] {
   const queue = createWorkQueue({
     runningMax: SESSIONS_AT_ONCE_IN_ALL,
@@ -215,12 +224,16 @@ function limitConcurrency(client: ReadingContext['client']): ReadingContext['cli
         return await queue.run(() => client.read(...asked));
       } catch (error) {
         if (!(error instanceof QueueFull)) throw error;
-        throw tooManyLists(`no turn to read a session for a list of devices: ${error.message}`);
+        throw tooManyLists(`too many session reads are queued for device lists: ${error.message}`);
       }
     },
   };
 }
 
 function tooManyLists(what: string): StoreUnavailable {
-  return ringUnavailable({ kind: 'busy', what, remedy: 'it passes; a client that goes on lists many devices, often' });
+  return ringUnavailable({
+    kind: 'busy',
+    what,
+    remedy: 'this is temporary; if it persists, a client is repeatedly listing many devices',
+  });
 }

@@ -1,4 +1,7 @@
-/** The store's client of the ring: plain reads and writes in its own region, and conditional writes that decide. */
+/**
+ * The store's Cassandra client: reads, plain writes and LWTs, with consistency levels, timeouts and a limit on requests
+ * in flight.
+ */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import type { ArrayOrObject, QueryOptions, types } from 'cassandra-driver';
@@ -8,55 +11,61 @@ import { type RingDriver, ROWS_MAX } from './driver.ts';
 import { isConnectionLost, mayHaveHappened, ringFaultOf } from './driver-errors.ts';
 import { type RingFault, ringUnavailable } from './errors.ts';
 
-/** A value of a row. Longs arrive as numbers, uuids as text, sets of text as lists; a column that was never set is null. */
+/**
+ * A column value. Longs are converted to numbers, uuids to strings and text sets to arrays. An unset column is null.
+ */
 export type Value = string | number | boolean | null | readonly string[];
 export type Row = Readonly<Record<string, Value>>;
 
-/** Values by the names of a statement's parameters (`:name`). An undefined one leaves its column unchanged. */
+/** Values for named parameters (`:name`). An undefined value leaves its column unchanged. */
 export type NamedValues = Readonly<Record<string, unknown>>;
-/** As a list: in the order of the parameters. */
+/** Named or positional parameters. */
 export type Values = NamedValues | readonly unknown[];
 
 export interface ReadOptions {
   /**
-   * The consistency of a read. @default in this region: LOCAL_QUORUM
-   * `each-quorum`: every region. `serial`, `local-serial`: after every conditional write that began earlier, in all regions or in this one;
-   * such a read also completes writes that were left unfinished. `all`: every replica in the world; afterwards each of them has what the
-   * newest of them had, in the columns that were read.
+   * The consistency level. @default LOCAL_QUORUM
+   * `each-quorum`: a quorum in every region.
+   * `serial`, `local-serial`: ordered after all earlier LWTs, globally or in this region. Also completes in-progress
+   * Paxos rounds.
+   * `all`: every replica. Read repair then brings the selected columns up to date on all of them.
    */
   readonly confirmed?: 'each-quorum' | 'serial' | 'local-serial' | 'all';
 }
 
 /**
- * The outcome of a conditional statement. If it was not applied, `row` has the existing values of the columns in its
- * conditions; undefined: no row.
+ * The result of an LWT. If it was not applied, `row` has the current values of the condition's columns, or is undefined
+ * if the row does not exist.
  */
 export type Decided = { readonly applied: true } | { readonly applied: false; readonly row: Row | undefined };
 
 /**
- * Every method throws StoreUnavailable, with a reason that names the remedy, when the ring does not answer in time or too many requests are in
- * flight; any other error is a mistake of ours. Statements are prepared: their text has parameters, never values.
+ * Requests throw StoreUnavailable, with a suggested fix, if Cassandra does not respond in time or too many requests are
+ * in flight. Any other error is a bug. Statements are prepared, so pass values as parameters.
  */
 export interface RingClient {
-  /** All rows that a statement finds; the statement must have a limit. If a ring node fails, another one is asked once. */
+  /**
+   * Returns all matching rows, so the statement must be bounded. If a node fails, the read is retried once on another
+   * node.
+   */
   read(cql: string, values: Values, options?: ReadOptions): Promise<readonly Row[]>;
   /**
-   * A plain write at LOCAL_QUORUM. It may be sent twice, so the statement has its own timestamp (`USING TIMESTAMP`).
-   * After a StoreUnavailable with `outcomeUnknown` the write may have happened: repeating it with the same timestamp does no harm.
-   * With `confirmed`, it waits for a quorum in every region, and is sent once.
+   * Runs a plain write at LOCAL_QUORUM. It may be sent twice, so the statement must set `USING TIMESTAMP`. After an
+   * error with `outcomeUnknown`, retrying with the same timestamp is safe. With `confirmed`, the write uses EACH_QUORUM
+   * and is sent once.
    */
   write(cql: string, values: Values, options?: { readonly confirmed?: 'each-quorum' }): Promise<void>;
   /**
-   * A conditional statement, sent once: `world` at SERIAL for keyspace picl_claims, `region` at LOCAL_SERIAL.
-   * After a StoreUnavailable with `outcomeUnknown` the change may have happened: see `decideOnce`.
+   * Runs an LWT without retries. Scope `world` uses SERIAL (for keyspace `picl_claims`), and `region` uses
+   * LOCAL_SERIAL. After an error with `outcomeUnknown`, the write may have been applied; see `decideOnce`.
    */
   decide(cql: string, values: Values, scope: 'world' | 'region'): Promise<Decided>;
   /**
-   * Microseconds for USING TIMESTAMP: later than `after`, and than any earlier one of this process. To overwrite
-   * a row, pass its timestamp as `after`: it may come from a clock that is ahead of this one.
+   * Returns an increasing value for USING TIMESTAMP, in microseconds. To overwrite a row, pass its timestamp as
+   * `after`, because it may come from a clock that is ahead.
    */
   timestamp(after?: number): number;
-  /** The data centres in which a keyspace has replicas, witness included. */
+  /** Returns the data centers in which a keyspace has replicas, including the witness. */
   dataCentres(keyspace: string): readonly string[];
   close(): Promise<void>;
 }
@@ -65,21 +74,27 @@ interface RingClientOptions {
   readonly driver: Pick<RingDriver, 'client' | 'nodes' | 'dataCentres' | 'shutdown'>;
   readonly dataCentre: string;
   readonly roleSecret: string;
-  /** Requests in flight; a quarter of them may involve other regions. Beyond that StoreUnavailable is thrown at once. */
+  /**
+   * Maximum requests in flight, of which a quarter may be cross-region. Further requests immediately throw
+   * StoreUnavailable.
+   */
   readonly requestsMax: number;
   readonly requestMsMax: number;
   readonly timestamp: (after?: number) => number;
-  /** Called for every fault, however often it comes. */
+  /** Called for every failure, without throttling. */
   readonly report: (fault: RingFault, error: unknown) => void;
 }
 
-/** Consistency levels as the protocol numbers them. */
+/** Protocol codes of the consistency levels. */
 const LEVELS = { all: 0x5, 'local-quorum': 0x6, 'each-quorum': 0x7, serial: 0x8, 'local-serial': 0x9 } as const;
-/** The part of the requests in flight that another region can block when it is cut off. */
+/** Caps cross-region requests, so that an unreachable region cannot use up the whole in-flight limit. */
 const SHARE_OF_ALL_REGIONS = 1 / 4;
 const CLOSE_POLL_MS = 10;
 
-/** A statement and its consistency. The driver repeats idempotent ones after a failure, and sends them a second time when the answer is late. */
+/**
+ * A statement and its consistency level. The driver uses retries and speculative execution only for idempotent
+ * requests.
+ */
 interface Request {
   readonly cql: string;
   readonly values: Values;
@@ -90,7 +105,7 @@ interface Request {
   readonly isOfAllRegions: boolean;
 }
 
-/** Makes the client of a ring from a connected driver. */
+/** Creates the client on a connected driver. */
 export function createRingClient({ driver, timestamp, report, ...options }: RingClientOptions): RingClient {
   const { dataCentre, roleSecret, requestsMax, requestMsMax } = options;
   const inFlight = { all: 0, ofAllRegions: 0 };
@@ -133,7 +148,7 @@ export function createRingClient({ driver, timestamp, report, ...options }: Ring
       if (fault === undefined) throw error;
       report(fault, error);
       const isConditional = serialConsistency !== undefined;
-      // Without a cause: many requests fail for one reason, which is logged once.
+      // The cause is omitted, because many requests fail for the same reason and `report` logs it once.
       throw ringUnavailable(fault, { outcomeUnknown: isWrite && mayHaveHappened(error, { isConditional }) });
     }
   };
@@ -144,15 +159,13 @@ export function createRingClient({ driver, timestamp, report, ...options }: Ring
         cql,
         values,
         consistency: LEVELS[confirmed ?? 'local-quorum'],
-        // Not sent a second time when late: confirmed reads are slow, and involve more than one region.
+        // No speculative execution for confirmation reads, which cross regions and are always slow.
         isIdempotent: confirmed === undefined,
         isWrite: false,
         isOfAllRegions: confirmed !== undefined && confirmed !== 'local-serial',
       });
       if (result.pageState !== null && result.pageState !== undefined)
-        throw new RangeError(
-          `a statement found more than ${ROWS_MAX} rows, and has no limit that keeps it below: ${cql}`,
-        );
+        throw new RangeError(`a statement matched more than ${ROWS_MAX} rows and needs a LIMIT: ${cql}`);
       return result.rows.map(plainRow);
     },
     write: async (cql, values, { confirmed } = {}) => {
@@ -166,9 +179,10 @@ export function createRingClient({ driver, timestamp, report, ...options }: Ring
       const { rows } = await ask({
         cql,
         values,
-        // For the commit, which goes to all replicas. It is awaited in this region, whose next read must find it. QUORUM could be reached without
-        // this region, costs one more way to another one, and EACH_QUORUM would fail while a region or the witness is away. What a majority has
-        // accepted is not lost: ring nodes repair it daily, and forget it after ten days.
+        // The commit is sent to all replicas but awaited locally, so that the next local read sees it. QUORUM could be
+        // met without this region and adds a cross-region round trip. EACH_QUORUM would fail while a region or the
+        // witness is down. An accepted write is not lost: a daily Paxos repair commits it before the Paxos state
+        // expires after ten days.
         consistency: LEVELS['local-quorum'],
         serialConsistency: LEVELS[scope === 'world' ? 'serial' : 'local-serial'],
         isIdempotent: false,
@@ -194,17 +208,17 @@ function refused(
   isClosed: boolean,
   { requestsMax, report }: Pick<RingClientOptions, 'requestsMax' | 'report'>,
 ): StoreUnavailable {
-  if (isClosed) return new StoreUnavailable('the ring is closed');
+  if (isClosed) return new StoreUnavailable('the Cassandra client is closed');
   const fault: RingFault = {
     kind: 'busy',
-    what: `${requestsMax} requests, or a quarter of them to all regions, are in flight to the ring`,
-    remedy: 'add a machine, or raise CASSANDRA_REQUESTS_MAX if the ring can bear it',
+    what: `too many Cassandra requests are in flight (the limit is ${requestsMax}, or a quarter of that across regions)`,
+    remedy: 'add an instance, or raise CASSANDRA_REQUESTS_MAX if Cassandra has spare capacity',
   };
   report(fault, undefined);
   return ringUnavailable(fault);
 }
 
-/** Writing null creates a tombstone, which can be lost: an empty value is '' or 0 in the ring, or not set at all. */
+/** Writing null creates a tombstone, which can be lost. Write '' or 0 instead, or leave the column unset. */
 function refuseNothing(cql: string, values: Values): void {
   for (const [name, value] of Object.entries(values))
     if (value === null) throw new TypeError(`value ${name} must not be null: ${cql}`);
@@ -224,7 +238,7 @@ function plainValue(name: string, value: unknown): Value {
   if (isLong(value)) {
     const number = value.toNumber();
     if (!Number.isSafeInteger(number))
-      throw new RangeError(`column ${name} must be a whole number below 2^53, got ${value}`);
+      throw new RangeError(`column ${name} must be an integer below 2^53, got ${value}`);
     return number;
   }
   return String(value);

@@ -1,4 +1,7 @@
-/** A service's login to the ring, which follows its secret while the service runs: its password and its authority may be replaced at any time. */
+/**
+ * Provides a service's Cassandra credentials and reloads their secret, so that the password and CA can be rotated
+ * without a restart.
+ */
 
 import type cassandra from 'cassandra-driver';
 import * as z from 'zod';
@@ -8,23 +11,23 @@ import { readJsonSecret, readPreviousJsonSecret } from '../../platform/secrets.t
 const ringLogin = z.strictObject({
   username: z.string().min(1).max(64),
   password: z.string().min(1).max(256),
-  /** What signed the certificates of ring nodes; two of them, one after another, while one replaces the other. */
+  /** The CA certificate for Cassandra nodes. During a rotation, both CAs are concatenated. */
   authorityPem: z.string().startsWith('-----BEGIN CERTIFICATE-----'),
 });
 type RingLogin = z.infer<typeof ringLogin>;
 
 export interface RoleLogin {
-  /** Gives each new connection the login that is tried now. */
+  /** Authenticates each new connection with the currently selected credentials. */
   readonly provider: cassandra.auth.AuthProvider;
-  /** What ring nodes' certificates must be signed by, in PEM. */
+  /** Returns the trusted CA certificates, in PEM. */
   authorities(): string;
   /**
-   * Is told why a connection failed. When the ring refused the login or showed a certificate of an unknown authority, the secret is read
-   * again: the next connection tries its newest login, or the one before when the ring does not know the newest one yet.
-   * @param endpoint as the driver writes it, `ADDRESS:PORT`.
+   * Reports a connection failure. If the credentials were rejected or the node's CA is unknown, reloads the secret. The
+   * next connection uses the newest credentials, or the previous ones if Cassandra does not have the newest yet.
+   * @param endpoint `ADDRESS:PORT`, as the driver formats it.
    */
   failed(endpoint: string, error: unknown): void;
-  /** Waits for what `failed` began. @returns a number that changes with the login and the authorities. */
+  /** Waits for any reload in progress. @returns a version number that changes with the credentials or CAs. */
   edition(): Promise<number>;
 }
 
@@ -36,11 +39,11 @@ interface RoleLoginOptions {
   readonly now?: () => number;
 }
 
-/** Each ring node that refuses a login does so every few seconds. */
+/** Minimum interval between reloads. Every node rejects bad credentials again every few seconds. */
 const READ_EVERY_MS = 2000;
 const LOG_EVERY_MS = 60_000;
 
-/** What Cassandra says of a wrong name or password, as opposed to its own failure to look them up. */
+/** Matches Cassandra's message for a wrong username or password, as opposed to a failed lookup. */
 const WRONG_LOGIN = /are incorrect/;
 const UNTRUSTED = /^(?:SELF_SIGNED_CERT|DEPTH_ZERO|UNABLE_TO_|CERT_SIGNATURE)/;
 
@@ -48,7 +51,10 @@ const UNTRUSTED = /^(?:SELF_SIGNED_CERT|DEPTH_ZERO|UNABLE_TO_|CERT_SIGNATURE)/;
 export async function openRoleLogin({ driver, reference, log, now = Date.now }: RoleLoginOptions): Promise<RoleLogin> {
   const newest = await readJsonSecret(reference, ringLogin);
   const state = { login: newest, authorities: newest.authorityPem, edition: 0 };
-  /** The driver opens one connection to an endpoint at a time: what it was opened with is what the ring refused. */
+  /**
+   * The credentials last used for each endpoint. The driver opens one connection per endpoint at a time, so a rejection
+   * refers to these.
+   */
   const tried = new Map<string, RingLogin>();
   const mayRead = createLogPace({ everyMs: READ_EVERY_MS, now });
   const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now });
@@ -58,24 +64,25 @@ export async function openRoleLogin({ driver, reference, log, now = Date.now }: 
     const current = await readJsonSecret(reference, ringLogin);
     if (current.authorityPem !== state.authorities) {
       Object.assign(state, { authorities: current.authorityPem, edition: state.edition + 1 });
-      log.info('the ring has another authority: its secret was read again');
+      log.info('reloaded the Cassandra secret: the CA has changed');
     }
     if (!isLoginRefused) return;
     const before = await readPreviousJsonSecret(reference, ringLogin);
     const other = [current, before].find((one) => one !== undefined && !isSameLogin(one, state.login));
     if (other === undefined) return;
     Object.assign(state, { login: other, edition: state.edition + 1 });
-    if (other === current) log.info('the ring refuses the login before: the newest one of its secret is tried');
+    if (other === current)
+      log.info('Cassandra rejected the previous credentials: trying the newest version of the secret');
     else if (mayLog()) {
-      const remedy = 'picl-idp cluster init gives the role the password of its secret';
+      const remedy = "run picl-idp cluster init to set the role's password from its secret";
       log.warn(
         { fault: 'login', remedy },
-        'the ring does not know the newest login of its secret: the one before is tried',
+        'Cassandra rejected the newest credentials: trying the previous version of the secret',
       );
     }
   };
 
-  // The driver takes no provider but one of its own classes.
+  // The driver accepts only instances of its own provider classes.
   const provider = new driver.auth.PlainTextAuthProvider(newest.username, newest.password);
   provider.newAuthenticator = (endpoint, name) => {
     const { username, password } = state.login;
@@ -90,12 +97,12 @@ export async function openRoleLogin({ driver, reference, log, now = Date.now }: 
       const { name, message, code } = error as Partial<Error & { code: unknown }>;
       const isLoginRefused = name === 'AuthenticationError' && WRONG_LOGIN.test(message ?? '');
       if (!isLoginRefused && !UNTRUSTED.test(String(code))) return;
-      // Another connection was refused before, and another login is tried since.
+      // Ignore a late rejection of credentials that have already been replaced.
       if (isLoginRefused && tried.get(endpoint) !== state.login) return;
       if (reading !== undefined || !mayRead()) return;
       reading = readAgain(isLoginRefused)
         .catch((err: unknown) =>
-          log.error({ err }, "the ring's login cannot be read again: the last known one is used"),
+          log.error({ err }, 'cannot reload the Cassandra secret: using the last known credentials'),
         )
         .finally(() => {
           reading = undefined;

@@ -1,31 +1,35 @@
-/** Whether all ring nodes have the same schema: it spreads by gossip, and a change before they agree can leave two schemas for good. */
+/**
+ * Waits for schema agreement. Schema changes spread by gossip, and a change made before all nodes agree can split the
+ * schema permanently.
+ */
 
 import { StoreUnavailable } from '../errors.ts';
 import type { SchemaReader } from './schema-version.ts';
 
-/** The ring nodes did not agree on a schema in time. The message says which node has which. */
+/** The nodes did not reach schema agreement in time. The message lists each node's schema version. */
 export class SchemaDisagreement extends Error {
   override readonly name = 'SchemaDisagreement';
 }
 
 export interface AgreementParts {
-  /** Addresses of all ring nodes; each must be known and agree. */
+  /** Addresses of all Cassandra nodes. Each must be in the cluster and agree. */
   readonly nodes: readonly string[];
-  /** Addresses of nodes that are not waited for: one that is down keeps its schema. @default - none */
+  /** Addresses of nodes to ignore, because a down node cannot update its schema. @default - none */
   readonly away?: readonly string[];
   readonly now: () => number;
   readonly sleep: (milliseconds: number) => Promise<unknown>;
-  /** How long to wait at most. @default 180,000 */
+  /** Timeout. @default 180,000 */
   readonly waitMsMax?: number;
 }
 
-/** A ring node that has missed a change asks for it after a minute. */
+/** A node that missed a schema change pulls it after one minute. */
 const WAIT_MS_MAX = 180_000;
 const POLL_MS = 250;
 
 /**
- * Waits until every ring node has the same schema, as the connected node knows. A node that is busy with the change may answer late.
- * @throws SchemaDisagreement; any error of the client other than StoreUnavailable.
+ * Waits until the coordinator reports the same schema version for every node. Tolerates timeouts, because a node that
+ * is applying the change may be slow.
+ * @throws SchemaDisagreement, or any client error other than StoreUnavailable.
  */
 export async function awaitAgreement(
   client: SchemaReader,
@@ -38,13 +42,12 @@ export async function awaitAgreement(
       return error.message;
     });
     if (disagreement === undefined) return;
-    if (now() >= until)
-      throw new SchemaDisagreement(`the ring has no one schema after ${waitMsMax} ms: ${disagreement}`);
+    if (now() >= until) throw new SchemaDisagreement(`no schema agreement after ${waitMsMax} ms: ${disagreement}`);
     await sleep(POLL_MS);
   }
 }
 
-/** Why the ring nodes do not agree; undefined when they do. */
+/** Describes how the nodes disagree, or returns undefined if they agree. */
 export async function schemaDisagreement(
   client: SchemaReader,
   nodes: readonly string[],
@@ -55,7 +58,7 @@ export async function schemaDisagreement(
   return whoDisagrees(new Map(versions), nodes.filter(isThere));
 }
 
-/** The schema version of each ring node, by its address. */
+/** Reads the schema version of each node, keyed by address. */
 async function schemaVersions(client: SchemaReader): Promise<ReadonlyMap<string, string>> {
   const local = await client.read('SELECT broadcast_address AS address, schema_version FROM system.local', []);
   const peers = await client.read('SELECT peer AS address, schema_version FROM system.peers_v2', []);
@@ -64,7 +67,7 @@ async function schemaVersions(client: SchemaReader): Promise<ReadonlyMap<string,
 
 function whoDisagrees(versions: ReadonlyMap<string, string>, nodes: readonly string[]): string | undefined {
   const unknown = nodes.filter((address) => !versions.has(address));
-  if (unknown.length > 0) return `the ring does not know ${unknown.join(', ')}`;
+  if (unknown.length > 0) return `the cluster does not include ${unknown.join(', ')}`;
   const groups = Map.groupBy(versions, ([, version]) => version);
   if (groups.size === 1) return undefined;
   return [...groups]

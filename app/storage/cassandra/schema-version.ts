@@ -1,8 +1,8 @@
-/** Whether this release can use the ring's schema. */
+/** Checks that the Cassandra schema is compatible with this release. */
 
 import { digestOf, MIGRATIONS, type Migration, titleOf } from './migrations/list.ts';
 
-/** The ring has no schema, one of another release, or one that is being changed. The message says what is wrong and what to do. */
+/** The schema is missing, incompatible, or being migrated. The message states the problem and the fix. */
 export class SchemaRefused extends Error {
   override readonly name = 'SchemaRefused';
   readonly what: string;
@@ -14,40 +14,40 @@ export class SchemaRefused extends Error {
   }
 }
 
-/** A step, as recorded in the ring. */
+/** A row of `schema_migrations`. */
 export interface RecordedMigration {
   readonly number: number;
   readonly name: string;
   readonly digest: string;
   readonly compatibleWith: number;
-  /** The step is running, or was interrupted. */
+  /** The migration is running, or was interrupted. */
   readonly isRunning: boolean;
 }
 
-/** The required part of a client, whose role may read `picl_claims`. */
+/** The subset of a client that schema checks need. Its role must be able to read `picl_claims`. */
 export interface SchemaReader {
   read(cql: string, parameters: readonly unknown[]): Promise<readonly Readonly<Record<string, unknown>>[]>;
 }
 
-/** More steps than a ring ever runs. */
+/** Read limit, far above any realistic number of migrations. */
 const STEPS_MAX = 1000;
 
 /**
- * @throws SchemaRefused unless the ring has run every step of this release, and none that this release cannot use;
- * any error of the client.
+ * @throws SchemaRefused if a migration of this release is missing or an incompatible newer one has run. Client errors
+ * propagate.
  */
 export async function checkSchema(client: SchemaReader, migrations: readonly Migration[] = MIGRATIONS): Promise<void> {
   const recorded = await recordedMigrations(client);
   if (recorded === undefined)
-    throw new SchemaRefused({ what: 'the ring has no schema', remedy: 'run picl-idp cluster init' });
+    throw new SchemaRefused({ what: 'the cluster has no schema', remedy: 'run picl-idp cluster init' });
   refuseOtherHistory(recorded, migrations);
   const done = new Set(recorded.filter(({ isRunning }) => !isRunning).map(({ number }) => number));
   const missing = migrations.filter(({ number }) => !done.has(number));
   if (missing.length > 0) {
     const running = recorded.find(({ isRunning }) => isRunning);
-    const state = running === undefined ? '' : ` (${titleOf(running)} was begun and is not done)`;
+    const state = running === undefined ? '' : ` (${titleOf(running)} has started but not finished)`;
     throw new SchemaRefused({
-      what: `the ring's schema is behind this release: it lacks ${missing.map(titleOf).join(', ')}${state}`,
+      what: `the Cassandra schema is behind this release: it lacks ${missing.map(titleOf).join(', ')}${state}`,
       remedy: 'run picl-idp cluster migrate',
     });
   }
@@ -56,14 +56,14 @@ export async function checkSchema(client: SchemaReader, migrations: readonly Mig
   if (foreign.length === 0) return;
   const needed = Math.max(...foreign.map(({ compatibleWith }) => compatibleWith));
   throw new SchemaRefused({
-    what: `the ring's schema is ahead of this release: it ran ${foreign.map(titleOf).join(', ')}, and this release knows steps up to ${known}`,
-    remedy: `deploy a newer release, which knows step ${needed}`,
+    what: `the Cassandra schema is ahead of this release: it has ${foreign.map(titleOf).join(', ')}, and this release has migrations up to ${known}`,
+    remedy: `deploy a newer release that includes migration ${needed}`,
   });
 }
 
-/** The steps that the ring completed or began, by number; undefined when it has no record of any. */
+/** Lists the started and completed migrations in order. Returns undefined if the migrations table does not exist. */
 export async function recordedMigrations(client: SchemaReader): Promise<readonly RecordedMigration[] | undefined> {
-  // Every role may read the catalogue, and the error for a missing table says less.
+  // Check `system_schema` first: every role can read it, and the error for a missing table is less clear.
   const [table] = await client.read(
     "SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'picl_claims' AND table_name = 'schema_migrations'",
     [],
@@ -84,21 +84,21 @@ export async function recordedMigrations(client: SchemaReader): Promise<readonly
     .sort((left, right) => left.number - right.number);
 }
 
-/** @throws SchemaRefused when the ring ran other steps than this release's, or some out of order. */
+/** @throws SchemaRefused if the recorded migrations differ from this release's or have gaps. */
 export function refuseOtherHistory(recorded: readonly RecordedMigration[], migrations: readonly Migration[]): void {
   for (const [index, step] of recorded.entries()) {
     if (step.number !== index + 1) {
       throw new SchemaRefused({
-        what: `the ring's schema ran ${titleOf(step)} without step ${index + 1}`,
-        remedy: 'steps run in order; restore picl_claims.schema_migrations as it was',
+        what: `the Cassandra schema has ${titleOf(step)} without migration ${index + 1}`,
+        remedy: 'migrations must run in order; restore the previous contents of picl_claims.schema_migrations',
       });
     }
     const own = migrations[index];
     if (own === undefined) continue;
     if (own.name !== step.name || digestOf(own) !== step.digest) {
       throw new SchemaRefused({
-        what: `the ring's schema ran ${titleOf(step)} with digest ${step.digest}; this release's is ${titleOf(own)} with digest ${digestOf(own)}`,
-        remedy: 'a step that ran never changes; deploy the release that has it',
+        what: `the Cassandra schema has ${titleOf(step)} with digest ${step.digest}; this release has ${titleOf(own)} with digest ${digestOf(own)}`,
+        remedy: 'an applied migration must not change; deploy the release that contains it',
       });
     }
   }

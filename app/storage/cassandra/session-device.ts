@@ -1,4 +1,7 @@
-/** Which device a session belongs to: decided by a conditional write within the region, since the rows of both are plain. */
+/**
+ * Attaches sessions to devices. Both use plain writes, so an LWT at LOCAL_SERIAL on `session_devices` arbitrates
+ * between concurrent writers.
+ */
 
 import type { Hex } from '../../accounts/hex.ts';
 import { StoreUnavailable } from '../errors.ts';
@@ -13,20 +16,23 @@ import type { NamedValues, Row } from './ring-client.ts';
 import { DEVICE_OF_SESSION, STATEMENTS } from './statements.ts';
 import { decide, requesterFor, type StoreContext } from './step.ts';
 
-/** A session is claimed for a device just before the device is written. A claim this old without a device was left by a writer that died. */
+/**
+ * A session is claimed just before its device is written. A claim this old that has no device was left by a crashed
+ * writer.
+ */
 const ABANDONED_MS = 10_000;
-/** How often another writer may be faster. */
+/** Maximum attempts when concurrent writers win the race. */
 const DECISIONS_MAX = 5;
 
 const seenDevice = readsSeen(DEVICE_OF_SESSION);
 
 export interface FoundSession extends SessionRecord {
   readonly normalizedEmail: string;
-  /** When the session's reference to its device was written. */
+  /** The write timestamp of the session's `device_id`. */
   readonly pointedAt: number;
 }
 
-/** A device with its session: both live, and refer to each other. */
+/** A live device and a live session that point to each other. */
 export interface AttachedDevice {
   readonly device: DeviceRecord;
   readonly writtenAt: number;
@@ -39,8 +45,8 @@ export function foundSession(row: Row | undefined): FoundSession | undefined {
 }
 
 /**
- * A device with its session (`sessionStoredId`: only with this one). Either row may be outdated in this region, so all regions are asked before
- * the device is said to have none. Only a device's death is final.
+ * Finds a device with its session, which must be `sessionStoredId` if given. Either row may be stale locally, so a miss
+ * is confirmed in all regions, unless the device is marked as destroyed.
  */
 export async function findAttachedDevice(
   { client, confirmations }: StoreContext,
@@ -69,7 +75,7 @@ export async function hasDevice(context: StoreContext, { uid, storedId }: Sessio
 
 interface Claim {
   readonly session: SessionRecord;
-  /** Empty: releases the session. */
+  /** An empty id releases the session. */
   readonly deviceId: Hex;
   readonly deadline: number;
 }
@@ -81,7 +87,7 @@ export async function claimSession(
 ): Promise<{ outcome: 'claimed' } | { outcome: 'held'; deviceId: Hex } | { outcome: 'dead' }> {
   const { session, deviceId } = claim;
   let row: Row | undefined;
-  // Most sessions were never claimed; otherwise the answer contains the claim.
+  // Assume that the session is unclaimed, as most are. Otherwise the rejected LWT returns the current claim.
   for (let decisions = 0; decisions < DECISIONS_MAX; decisions += 1) {
     const claimed = await changeAttachment(context, row, claim);
     if (claimed.outcome === 'done') return { outcome: 'claimed' };
@@ -89,14 +95,12 @@ export async function claimSession(
     if (numberOf(row, 'dead_at') > 0) return { outcome: 'dead' };
     const holder = textOf(row, 'device_id');
     if (holder === deviceId) return { outcome: 'claimed' };
-    // While a claim is young, another writer may be about to create the device.
+    // If the claim is recent, its writer may still be about to create the device.
     const isYoung = context.now() - numberOf(row, 'claimed_at') < ABANDONED_MS;
     if (holder !== '' && (isYoung || (await hasDevice(context, session, holder))))
       return { outcome: 'held', deviceId: holder };
   }
-  throw new StoreUnavailable(
-    `a session changed its device ${DECISIONS_MAX} times while it was to be claimed: try again`,
-  );
+  throw new StoreUnavailable(`the session's device was modified concurrently ${DECISIONS_MAX} times: try again`);
 }
 
 /** Releases a session that a device has moved away from, if it still belongs to the device. */
@@ -107,7 +111,7 @@ export async function freeSession(context: StoreContext, claim: Claim): Promise<
   await changeAttachment(context, row, { ...claim, deviceId: '' });
 }
 
-/** Ends a session and its device. @returns true for exactly one of several simultaneous callers */
+/** Marks the attachment as destroyed. @returns true for exactly one of several concurrent callers. */
 export async function endAttachment(context: StoreContext, claim: Claim & { deadAt: number }): Promise<boolean> {
   let row = await readRow(context.client, STATEMENTS.readAttachment, keyOf(claim.session));
   for (let decisions = 0; decisions < DECISIONS_MAX; decisions += 1) {
@@ -119,7 +123,7 @@ export async function endAttachment(context: StoreContext, claim: Claim & { dead
   return false;
 }
 
-/** Changes the device of a session, if that has not changed since it was read. `deadAt`: for good. */
+/** Sets a session's device by compare-and-swap. With `deadAt`, destroys the attachment permanently. */
 function changeAttachment(
   context: StoreContext,
   seen: Row | undefined,

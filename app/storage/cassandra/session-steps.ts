@@ -1,4 +1,4 @@
-/** The steps on sessions: plain rows, whose mark of death is never removed. */
+/** Session operations on Cassandra. They use plain writes, which is safe because no write ever clears `dead_at`. */
 
 import type { AccountStore } from '../ports.ts';
 import type { SessionRecord } from '../records.ts';
@@ -64,7 +64,7 @@ function list(client: RingClient, { uid, createdAt, storedId }: SessionRecord): 
   });
 }
 
-/** Removes a dead session from its account's list. */
+/** Removes a revoked session from its account's list. */
 export function removeFromList(
   client: RingClient,
   { uid, createdAt, storedId }: Pick<SessionRecord, 'uid' | 'createdAt' | 'storedId'>,
@@ -73,7 +73,7 @@ export function removeFromList(
   return client.write(STATEMENTS.forgetAccountSession, { ...key, written_at: client.timestamp() });
 }
 
-/** The session's reference to a device may date from before the device moved to another session. */
+/** Destroys a session's device, unless the device has since moved to another session. */
 async function killDeviceOf(
   client: RingClient,
   { storedId, uid, deviceId }: SessionRecord,
@@ -83,7 +83,7 @@ async function killDeviceOf(
   const device = liveDeviceRecord(await readRow(client, STATEMENTS.readDevice, key));
   if (device?.sessionStoredId !== storedId) return;
   await markDeviceDead(client, device, deadAt);
-  // Read after the write: another writer that moved the device meanwhile may not have seen that it is dead.
+  // Write, then read: a concurrent writer may have moved the device without seeing that it was destroyed.
   const movedTo = textOf(await readRow(client, STATEMENTS.readDevice, key), 'session_stored_id');
   if (movedTo === '' || movedTo === storedId) return;
   const row = await readRow(client, STATEMENTS.readSessionWithTimes, { stored_id: movedTo });
@@ -91,8 +91,8 @@ async function killDeviceOf(
 }
 
 /**
- * Extends the life of a session's device, and of the session's reference to it. A write that only extends a life has the
- * timestamp of the write that it repeats: of two equal timestamps the longer life wins, and later writes are not overwritten.
+ * Renews the TTL of a session's device and `device_id`. Each cell is rewritten with its original timestamp: on a tie
+ * the later expiry wins, and newer writes are not overwritten.
  */
 async function keepDevice(
   client: RingClient,
@@ -114,7 +114,7 @@ async function keepDevice(
   }
 }
 
-/** Writes into a session's row which device it belongs to (empty: none). @returns the timestamp, for `pointedAt` of the session. */
+/** Sets a session's `device_id`; an empty id detaches it. @returns the write timestamp, for use as `pointedAt`. */
 export async function setDeviceOfSession(
   client: RingClient,
   { storedId, pointedAt }: Pick<FoundSession, 'storedId' | 'pointedAt'>,
@@ -131,7 +131,7 @@ export function markSessionDead(client: RingClient, storedId: string, deadAt: nu
   return client.write(STATEMENTS.killSession, { ...death, written_at: client.timestamp(), seconds: DEAD_SECONDS });
 }
 
-/** Also deletes the messages that wait for the device. */
+/** Also deletes the device's queued messages. */
 export async function markDeviceDead(
   client: RingClient,
   { uid, id }: { uid: string; id: string },

@@ -1,4 +1,7 @@
-/** How processes on several machines take turns by a row of the ring: its owner changes it as a sign of life, and who gives none is replaced. */
+/**
+ * Helpers for locks that are stored in a Cassandra row. The owner updates the row as a heartbeat, and the lock is taken
+ * over if the heartbeats stop.
+ */
 
 import { StoreUnavailable } from '../errors.ts';
 import type { SchemaSession } from './migrate.ts';
@@ -8,7 +11,10 @@ interface SignOfLife {
   readonly at: number;
 }
 
-/** Reports whether the runner has changed, and how long it gave no sign of life. Its clock may differ, so that time begins when this process first saw the same sign. */
+/**
+ * Returns a function that reports whether the lock's owner has changed, and the time since its last heartbeat. To avoid
+ * clock skew, that time is measured from when this process first saw the heartbeat.
+ */
 export function watchSigns(
   now: () => number,
 ): (state: SignOfLife | undefined) => { readonly isNew: boolean; readonly silentMs: number } {
@@ -16,7 +22,7 @@ export function watchSigns(
   return (state) => {
     if (state === undefined) return { isNew: false, silentMs: 0 };
     const { owner, at } = state;
-    // A runner that gave up has set `at` to 0.
+    // An owner releases the lock by setting `at` to 0.
     if (at === 0) return { isNew: false, silentMs: Number.POSITIVE_INFINITY };
     const isNew = seen?.owner !== owner;
     if (seen === undefined || isNew || seen.at !== at) seen = { owner, at, since: now() };
@@ -29,7 +35,7 @@ export interface Statement {
   readonly parameters: readonly unknown[];
 }
 
-/** @returns false when it is unknown whether the statement was applied. The caller reads the row afterwards in any case. */
+/** Runs an LWT. @returns false if its outcome is unknown. The caller must read the row afterwards in either case. */
 export async function isDecided(
   session: Pick<SchemaSession, 'decide'>,
   { cql, parameters }: Statement,

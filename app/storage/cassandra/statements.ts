@@ -1,4 +1,7 @@
-/** All statements of the store, by name. Parameters are named for their columns; those with `seen_` are compared in conditions. */
+/**
+ * The CQL statements of the account store. Parameters are named after their columns; a `seen_` parameter is the
+ * expected value in an LWT condition.
+ */
 
 import { DEVICE_COMMANDS_MAX, DEVICES_MAX, SESSIONS_MAX } from '../ports.ts';
 import {
@@ -19,15 +22,15 @@ import { emptied, inserted, listed, namesOf, set, unchanged, unwritten } from '.
 
 const READABLE = `${listed(ACCOUNT)}, state, ended_uid`;
 const SEALED_TOO = `${READABLE}, ${listed({ ...SEALED, ...SPELLING })}, verified_by, ended_by, previous_generation`;
-/** Every column: a read mends replicas in those that it asks for, and half of a dead account must not outlive the other half. */
+/** Every column. Read repair covers only the selected columns, and a deleted account must be repaired completely. */
 const WHOLE_ACCOUNT = `${SEALED_TOO}, ended_at`;
 
-/** When an account ends, its key, uid and generation stay, and the other columns are emptied. */
+/** Deleting an account keeps its key, uid and generation, and clears the other columns. */
 const { normalizedEmail: _key, uid, generation, ...REST } = { ...ACCOUNT, ...SEALED };
 /** The columns of a new account. */
 const NEW_ACCOUNT = `state = 'live', ${set({ uid, generation, ...REST })}, verified_by = :verified_by, previous_generation = 0,
   ${emptied(SPELLING)}`;
-/** The previous account of the e-mail. */
+/** Records the previous account with this email. */
 const ENDED = 'ended_uid = :ended_uid, ended_by = :ended_by, ended_at = :ended_at';
 const ENDED_ACCOUNT = `state = 'dead', ${set({ uid, generation })}, ${emptied({ ...REST, ...SPELLING })}, verified_by = :verified_by,
   previous_generation = 0, ${ENDED}`;
@@ -48,12 +51,15 @@ const SET_DEVICE = set(['uid', ...DEVICE_OF_SESSION]);
 export const LIMIT_ROW = [...namesOf(LIMIT), 'change_id'];
 const FEED_READER = ['cursor', 'holder', 'held_until', 'change_id'];
 
-/** Dead rows that are read beside the living ones; when there are more, they are removed first. */
+/** Leaves room for the rows of destroyed devices, which registrations clean up. */
 const DEVICE_ROWS_MAX = 4 * DEVICES_MAX;
-/** Most rows in a session list. It leaves room for ended sessions that a late touch or a writer that died left on the list. */
+/**
+ * Maximum rows read from a session list. Leaves room for revoked sessions that a late touch or a crashed writer left in
+ * it.
+ */
 const SESSION_ROWS_MAX = 2 * SESSIONS_MAX;
 
-/** A conditional statement that is not applied returns the columns in its conditions: these are all that is needed to decide anew. */
+/** A rejected LWT returns the columns in its condition, so each condition names all columns that a retry needs. */
 export const STATEMENTS = {
   // picl_claims.accounts
   readAccount: `SELECT ${READABLE} FROM picl_claims.accounts WHERE normalized_email = :normalized_email`,

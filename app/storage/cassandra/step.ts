@@ -1,4 +1,6 @@
-/** Shared by all steps of the ring's store: a deadline, decisions, and the writes that must follow them. */
+/**
+ * Shared helpers for Cassandra store operations: deadlines, compare-and-swap, and the writes that must follow an LWT.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StoreUnavailable } from '../errors.ts';
@@ -15,14 +17,14 @@ export interface StoreContext {
   readonly region: string;
   /** ms since the epoch */
   readonly now: () => number;
-  /** Makes a uuid, with which a writer marks its change. */
+  /** Generates the uuid by which a writer recognizes its own change. */
   readonly newId: () => string;
   readonly sessionIdleMs: number;
-  /** The last attempt of a step begins by then. */
+  /** Time budget of an operation. No attempt starts after it. */
   readonly stepMsMax: number;
 }
 
-/** A random pause between attempts, so that competing writers do not collide again. */
+/** Maximum random backoff between attempts, so that competing writers do not collide again. */
 const PAUSE_MS_MAX = 50;
 
 export function deadlineOf({ now, stepMsMax }: Pick<StoreContext, 'now' | 'stepMsMax'>): number {
@@ -34,8 +36,9 @@ export function decide(context: StoreContext, decision: Decision, deadline: numb
 }
 
 /**
- * Repeats the writes that must follow a decision until they succeed, or the step's time is over. They must have fixed timestamps.
- * @throws StoreUnavailable with `outcomeUnknown`, since the decision itself has happened.
+ * Retries the writes that must follow an LWT until they succeed or the deadline passes. They must have fixed
+ * timestamps.
+ * @throws StoreUnavailable with `outcomeUnknown`, because the LWT itself was applied.
  */
 export async function retryUntilDone(
   { now }: Pick<StoreContext, 'now'>,
@@ -53,7 +56,9 @@ export async function retryUntilDone(
   }
 }
 
-/** Awaits the rest of a step that has already written something: a failure now is reported with `outcomeUnknown`, never as "nothing happened". */
+/**
+ * Awaits the remainder of an operation that has already written something, and marks any failure as `outcomeUnknown`.
+ */
 export async function finishStep<Value>(rest: Promise<Value>): Promise<Value> {
   try {
     return await rest;
@@ -71,19 +76,19 @@ export function classifyByChange({ seenId, changeId }: Pick<Swap, 'seenId' | 'ch
   };
 }
 
-/** Replaces a whole row, if it has not changed since it was read. */
+/** A compare-and-swap of a whole row. */
 export interface Swap {
   readonly scope: Decision['scope'];
   /** `create` and `change` write `change_id`, and `change` compares `seen_change_id`. */
   readonly statements: { readonly read: string; readonly create: string; readonly change: string };
   readonly keys: NamedValues;
   readonly values: NamedValues;
-  /** The id of the change that wrote the row as it was read; empty when there was no row. */
+  /** The `change_id` that was read; empty if there was no row. */
   readonly seenId: string;
   readonly changeId: string;
 }
 
-/** @returns whether the row has the new values; false when another change came first. */
+/** @returns true if the swap was applied, false if a concurrent change won. */
 export async function swapRow(
   context: StoreContext,
   { scope, statements, keys, values, seenId, changeId }: Swap,
@@ -110,7 +115,10 @@ export function pause(): Promise<void> {
   return sleep(Math.random() * PAUSE_MS_MAX);
 }
 
-/** The requester for steps without a client address: the id of what the step changes, so that confirmations for one account or user stay bounded. */
+/**
+ * Returns a requester for operations without a client address. It is keyed by the target's id, so that confirmation
+ * reads are limited per account or user.
+ */
 export function requesterFor(id: string): Requester {
   return { clientAddress: id };
 }

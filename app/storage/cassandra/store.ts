@@ -1,4 +1,7 @@
-/** The ring's store, for dbwriters: each step is a few reads and writes of single partitions, and at most one decision that others can see. */
+/**
+ * Assembles the Cassandra store for dbwriters. Each operation is a few single-partition reads and writes, with at most
+ * one externally visible LWT.
+ */
 
 import { randomUUID } from 'node:crypto';
 import type { AssignmentStore } from '../assignment-ports.ts';
@@ -18,12 +21,15 @@ import { createSessionSteps } from './session-steps.ts';
 import type { StoreContext } from './step.ts';
 import { createTokenSteps } from './token-steps.ts';
 
-/** When a step takes longer, the ring is cut off or overloaded, and the caller no longer waits. */
+/** An operation takes longer only if the cluster is partitioned or overloaded, and by then the caller has timed out. */
 const STEP_MS_MAX = 4000;
 
 type Chosen = 'newId' | 'stepMsMax';
 
-/** Makes the store of an open client whose ring has this release's schema. Closing the store closes the client. */
+/**
+ * Creates the store on a connected client. The schema must be compatible with this release. Closing the store closes
+ * the client.
+ */
 export function createCassandraStore({
   newId = randomUUID,
   stepMsMax = STEP_MS_MAX,

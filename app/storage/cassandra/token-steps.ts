@@ -1,4 +1,4 @@
-/** The steps on one-time tokens: a conditional write within the region makes sure that a token is used once. */
+/** One-time token operations on Cassandra. An LWT at LOCAL_SERIAL ensures that a token is used once per region. */
 
 import { liveOneTimeToken } from '../live-tokens.ts';
 import type { AccountReader, AccountStore } from '../ports.ts';
@@ -33,7 +33,7 @@ export function createTokenSteps(context: StoreContext, reader: TokenReader): To
         values: { ...oneTimeTokenValues({ ...token, normalizedEmail }), seconds },
       };
       const born = await finishStep(decide(context, decision(storedId, { change, classify }), deadlineOf(context)));
-      if (born.outcome === 'moved') throw new RangeError(`a ${token.kind} must have an id of its own, got ${storedId}`);
+      if (born.outcome === 'moved') throw new RangeError(`a ${token.kind} must have a unique id, got ${storedId}`);
     },
 
     takeOneTimeToken: async (kind, storedId, { deadAt }) => {
@@ -54,7 +54,7 @@ export function createTokenSteps(context: StoreContext, reader: TokenReader): To
     spendTry: async (storedId) => {
       let token = await findLiveToken(reader, TRIED, storedId);
       const deadline = deadlineOf(context);
-      // Each repetition means that another guess has spent a try, so the loop ends when none is left.
+      // Each conflict means that a concurrent guess spent a try, so the loop is bounded.
       while (token !== undefined && token.triesLeft > 0) {
         const { triesLeft: seen } = token;
         const spent = await decide(context, guess(context, token, secondsOf(TRIED)), deadline);
@@ -67,7 +67,7 @@ export function createTokenSteps(context: StoreContext, reader: TokenReader): To
   };
 }
 
-/** The token, if it is alive but for its age, which commands check. */
+/** Finds a valid token, ignoring its age. Commands check expiry. */
 async function findLiveToken(
   reader: TokenReader,
   kind: OneTimeTokenKind,
@@ -77,7 +77,10 @@ async function findLiveToken(
   return liveOneTimeToken(found, { now: found?.token.createdAt ?? 0 })?.token;
 }
 
-/** Makes a token the newest of its kind and account. Written first: otherwise two tokens could be alive at once. */
+/**
+ * Points `newest_tokens` at a token. This is written before the token itself; otherwise two tokens could be valid at
+ * once.
+ */
 async function pointAt(
   { client }: StoreContext,
   { uid, kind, storedId, createdAt }: OneTimeTokenRecord,
@@ -89,7 +92,7 @@ async function pointAt(
   await client.write(STATEMENTS.writeNewest, { ...pointer, written_at: writtenAt, seconds });
 }
 
-/** Spends one try. */
+/** Builds the LWT that spends one try. */
 function guess({ newId }: StoreContext, { storedId, triesLeft: seen }: OneTimeTokenRecord, seconds: number): Decision {
   const spentBy = newId();
   const values = {
@@ -101,7 +104,7 @@ function guess({ newId }: StoreContext, { storedId, triesLeft: seen }: OneTimeTo
     seconds,
   };
   const classify = (row: Row | undefined): ChangeState => {
-    // A set of ids, since other guesses may follow this one.
+    // `spent_by` is a set, so that later guesses do not hide this one.
     if (membersOf(row, 'spent_by').includes(spentBy)) return 'mine';
     const isAsSeen = row !== undefined && row['dead_at'] === null && numberOf(row, 'tries_left') === seen;
     return isAsSeen ? 'as-seen' : 'moved';
@@ -109,7 +112,7 @@ function guess({ newId }: StoreContext, { storedId, triesLeft: seen }: OneTimeTo
   return decision(storedId, { change: { cql: STATEMENTS.spendTry, values }, classify });
 }
 
-/** Repeats a token's death, so that the other region gets it. */
+/** Rewrites a token's `dead_at`, so that it replicates to the other region. */
 function repeatedEnd(storedId: string, { seconds, deadAt }: { seconds: number; deadAt: number }): Statement {
   return { cql: STATEMENTS.endTokenAgain, values: { stored_id: storedId, dead_at: deadAt, seconds } };
 }

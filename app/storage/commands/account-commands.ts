@@ -18,14 +18,17 @@ import {
 } from './values.ts';
 
 export const accountCommands = {
-  /** Creates an account with a first session, and replaces an unverified one of the same e-mail; mails the code in the background. */
+  /**
+   * Creates an account and its first session, replacing any unverified account with the same email. Sends the
+   * verification code in the background.
+   */
   createAccount: {
     input: z.strictObject({
       email,
       password: stretchedPassword,
-      /** Refused by a dbwriter that runs in production. */
+      /** Rejected in production. */
       preVerified: z.boolean(),
-      /** ms; back-dates the session; refused by a dbwriter that runs in production. */
+      /** Backdates the session, in epoch ms. Rejected in production. */
       sessionCreatedAt: z.int().nonnegative().optional(),
       wantsKeys: z.boolean(),
       mail: mailContext,
@@ -37,7 +40,7 @@ export const accountCommands = {
       ending('email-taken', {}),
     ]),
   },
-  /** Verifies the e-mail address by the mailed code, and notifies its owner by mail. */
+  /** Verifies the email address with the emailed code, and sends a notification to the user. */
   verifyEmail: {
     input: z.strictObject({
       uid: z.string().max(32),
@@ -55,7 +58,7 @@ export const accountCommands = {
       ending('unknown-account', {}),
     ]),
   },
-  /** Mails the code again; the outcome does not say whether it did. */
+  /** Resends the verification code. The outcome does not reveal whether an email was sent. */
   resendVerifyCode: {
     input: z.strictObject({ proof: hawkProof, mail: mailContext, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
@@ -84,7 +87,7 @@ export const accountCommands = {
       ending('not-in-production', {}),
     ]),
   },
-  /** Mails the code that unlocks. */
+  /** Emails the unlock code. */
   sendUnlockCode: {
     input: z.strictObject({ uid, mail: mailContext, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [

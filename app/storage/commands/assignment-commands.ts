@@ -1,10 +1,10 @@
-/** Commands of token servers: assign users of services to nodes, and end their credentials. */
+/** Commands that token servers use to assign users to storage nodes and to revoke their credentials. */
 
 import * as z from 'zod';
 import { REFUSALS } from '../../assignments/decide-user.ts';
 import { ending } from './values.ts';
 
-/** A whole number of up to 63 bits, as text, since JSON parsers would round it. */
+/** An integer of up to 63 bits. It is sent as a string, because JSON parsers would round it. */
 export const wholeNumber = z.string().regex(/^\d{1,19}$/);
 export const service = z.string().min(1).max(30);
 export const userEmail = z.string().min(3).max(255);
@@ -14,7 +14,7 @@ export const nodeAddress = z.string().min(1).max(64);
 export const storageUid = z.int().positive().max(9_999_999_999);
 
 export const assignmentCommands = {
-  /** Decides about a user by the data of all regions: assigns a node, or records newer credentials. */
+  /** Resolves a user with global consistency: assigns a node, or records newer credentials. */
   settleUser: {
     input: z.strictObject({
       service,
@@ -22,7 +22,7 @@ export const assignmentCommands = {
       generation: wholeNumber,
       keysChangedAt: wholeNumber,
       clientState,
-      /** Whether users without a record in any region are let in. */
+      /** Whether to admit users who have no record in any region. */
       newUsers: z.boolean(),
     }),
     outcome: z.discriminatedUnion('outcome', [
@@ -39,11 +39,11 @@ export const assignmentCommands = {
       ending('unknown-service', {}),
     ]),
   },
-  /** Ends a user's credentials after an event of the account. May be called more than once, and late. */
+  /** Revokes a user's credentials after an account event. Duplicate and late calls are safe. */
   applyAccountEvent: {
     input: z.discriminatedUnion('kind', [
       z.strictObject({ kind: z.literal('delete'), email: userEmail }),
-      /** Credentials below this generation end. */
+      /** Revokes credentials below this generation. */
       z.strictObject({ kind: z.literal('password-set'), email: userEmail, generation: z.int().positive() }),
     ]),
     outcome: z.discriminatedUnion('outcome', [ending('applied', {})]),

@@ -1,9 +1,9 @@
-/** Commands of the abuse limits. */
+/** Commands for rate limits and bans. */
 
 import * as z from 'zod';
 import { email, ending } from './values.ts';
 
-/** The client's action, as far as limits distinguish requests. */
+/** The client actions that rate limits distinguish. */
 const LIMITED_ACTIONS = [
   'accountCreate',
   'accountLogin',
@@ -22,7 +22,7 @@ const LIMITED_ACTIONS = [
 export type LimitedAction = (typeof LIMITED_ACTIONS)[number];
 
 export const limitCommands = {
-  /** Counts a request and says whether it may go on. */
+  /** Counts a request and returns whether it is allowed. */
   checkLimit: {
     input: z.strictObject({
       action: z.enum(LIMITED_ACTIONS),
@@ -31,14 +31,14 @@ export const limitCommands = {
     }),
     outcome: z.discriminatedUnion('outcome', [
       ending('allowed', {}),
-      /** `blocked` says what is blocked, so that a caller may remember it until the block ends. */
+      /** `scope` says what is blocked, so that the caller can cache the block until it expires. */
       ending('blocked', {
         retryAfterSeconds: z.int().positive(),
         scope: z.enum(['address', 'email', 'address-and-email']),
       }),
     ]),
   },
-  /** Bans an address or an e-mail for 24 hours. */
+  /** Bans an IP address or an email for 24 hours. */
   ban: {
     input: z.strictObject({ clientAddress: z.string().max(64).optional(), email: email.optional() }),
     outcome: z.discriminatedUnion('outcome', [ending('banned', {})]),

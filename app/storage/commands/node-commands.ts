@@ -1,10 +1,10 @@
-/** Commands of operators on nodes of services, their users, and data that nobody needs any more. */
+/** Operator commands for storage nodes, their users, and the purge queue. */
 
 import * as z from 'zod';
 import { clientState, nodeAddress, service, storageUid, userEmail, wholeNumber } from './assignment-commands.ts';
 import { ending } from './values.ts';
 
-/** Users in one call: each needs a write that all regions agree on, and the caller waits for all of them. */
+/** Maximum users per call. Each needs a global LWT, and the caller waits for all of them. */
 export const UNASSIGNED_AT_ONCE_MAX = 50;
 
 const capacity = z.int().positive().max(1_000_000_000);
@@ -14,7 +14,7 @@ const cursor = z.string().max(64);
 const unknownNode = ending('unknown-node', {});
 const unknownUser = ending('unknown-user', {});
 
-/** A node's URL as in the node's own settings: without a slash at its end, and without its scheme's default port. */
+/** A node's URL as it appears in the node's own settings: no trailing slash and no default port. */
 const newNodeAddress = nodeAddress.refine((address) => {
   const url = URL.parse(address);
   return (
@@ -48,7 +48,7 @@ export const nodeCommands = {
       ending('unknown-service', {}),
     ]),
   },
-  /** Changes the given members. */
+  /** Updates only the given fields. */
   updateNode: {
     input: z.strictObject({
       service,
@@ -59,7 +59,7 @@ export const nodeCommands = {
     }),
     outcome: z.discriminatedUnion('outcome', [ending('updated', {}), unknownNode]),
   },
-  /** Takes all users off a node at once, and closes it: no more tokens are made for it. */
+  /** Closes a node and invalidates all its assignments at once. No more tokens are issued for it. */
   revokeNode: {
     input: z.strictObject({ service, node: nodeAddress }),
     outcome: z.discriminatedUnion('outcome', [ending('revoked', { revokedAt: time }), unknownNode]),
@@ -68,7 +68,7 @@ export const nodeCommands = {
     input: z.strictObject({ service, node: nodeAddress }),
     outcome: z.discriminatedUnion('outcome', [ending('removed', {}), unknownNode]),
   },
-  /** Takes the next users off a node. To be repeated with `next` until there is none. */
+  /** Unassigns one page of users from a node. Repeat with `next` until it is absent. */
   unassignNode: {
     input: z.strictObject({
       service,
@@ -78,7 +78,7 @@ export const nodeCommands = {
     }),
     outcome: z.discriminatedUnion('outcome', [ending('unassigned', { unassigned: time, next: cursor.optional() })]),
   },
-  /** The address under which services know the account of an e-mail address. */
+  /** Maps an account's email to the address (`UID@HOST`) by which services know it. */
   findAccount: {
     input: z.strictObject({ email: userEmail }),
     outcome: z.discriminatedUnion('outcome', [ending('found', { email: userEmail }), ending('unknown-account', {})]),
@@ -88,7 +88,7 @@ export const nodeCommands = {
     outcome: z.discriminatedUnion('outcome', [
       ending('known', {
         uid: storageUid,
-        /** Undefined: the next sign-in assigns one. */
+        /** Undefined if the user has no node. The next sign-in assigns one. */
         node: nodeAddress.optional(),
         generation: wholeNumber,
         keysChangedAt: wholeNumber,
@@ -98,7 +98,7 @@ export const nodeCommands = {
       unknownUser,
     ]),
   },
-  /** Assigns a user, known or not, to a certain node. */
+  /** Assigns a new or existing user to a specific node. */
   pinUser: {
     input: z.strictObject({ service, email: userEmail, node: nodeAddress }),
     outcome: z.discriminatedUnion('outcome', [
@@ -108,17 +108,17 @@ export const nodeCommands = {
       unknownNode,
     ]),
   },
-  /** Takes a user off its node: the next sign-in assigns another. */
+  /** Removes a user's node assignment. The next sign-in creates a new one. */
   unassignUser: {
     input: z.strictObject({ service, email: userEmail }),
     outcome: z.discriminatedUnion('outcome', [ending('unassigned', {}), unknownUser]),
   },
-  /** Ends all of a user's credentials, for good and at every service. */
+  /** Permanently revokes a user's credentials for all services. */
   retireUser: {
     input: z.strictObject({ email: userEmail }),
     outcome: z.discriminatedUnion('outcome', [ending('retired', {}), unknownUser]),
   },
-  /** Exchanges the data set that a user syncs with for one that a move of the server has kept. */
+  /** Swaps a user's active Sync data set with one that was retained when the server moved. */
   switchUser: {
     input: z.strictObject({ service, email: userEmail, set: z.int().positive() }),
     outcome: z.discriminatedUnion('outcome', [
@@ -157,7 +157,7 @@ export const nodeCommands = {
     input: z.strictObject({ service, uid: storageUid, cursor }),
     outcome: z.discriminatedUnion('outcome', [ending('forgotten', {})]),
   },
-  /** Corrects the number of users of one node, or of each. */
+  /** Recomputes the user count of one node, or of all nodes. */
   recountNodes: {
     input: z.strictObject({ service, node: nodeAddress.optional() }),
     outcome: z.discriminatedUnion('outcome', [ending('recounted', {})]),

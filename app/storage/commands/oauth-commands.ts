@@ -1,11 +1,11 @@
-/** Commands on OAuth clients' codes and refresh tokens. */
+/** Commands for OAuth authorization codes and refresh tokens. */
 
 import * as z from 'zod';
 import { codeGrant } from '../../oauth/authorization-code.ts';
 import { ending, hawkProof, hexBytes, requestContext, token, uid } from './values.ts';
 
 export const oauthCommands = {
-  /** Makes a code that one client can redeem once, for the owner of the session. */
+  /** Issues a single-use authorization code to one client, for the session's user. */
   createAuthorizationCode: {
     input: z.strictObject({ proof: hawkProof, grant: codeGrant, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
@@ -20,9 +20,9 @@ export const oauthCommands = {
       code: token,
       clientId: hexBytes(8),
       codeVerifier: z.string().min(43).max(128),
-      /** The session that signed the request, if one did. */
+      /** The uid of the session that signed the request, if any. */
       uid: uid.optional(),
-      /** The client is a browser, and signed the request with the session that made the code. */
+      /** The client is a browser, and signed the request with the session that created the code. */
       holdsSession: z.boolean().optional(),
       /** Random bytes from which the refresh token is derived. */
       seed: token.optional(),
@@ -36,7 +36,7 @@ export const oauthCommands = {
       ending('unknown-code', {}),
     ]),
   },
-  /** Gives a client a refresh token for the owner of the session, without a code in between. */
+  /** Issues a refresh token directly from a session, without an authorization code. */
   createRefreshToken: {
     input: z.strictObject({
       proof: hawkProof,
@@ -50,7 +50,7 @@ export const oauthCommands = {
       ending('invalid-token', {}),
     ]),
   },
-  /** Ends a refresh token and its device. */
+  /** Revokes a refresh token and destroys its device. */
   destroyRefreshToken: {
     input: z.strictObject({ token, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [ending('destroyed', {}), ending('unknown-token', {})]),

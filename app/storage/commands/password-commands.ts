@@ -1,4 +1,4 @@
-/** Commands that change or replace a password. */
+/** Commands that change or reset a password. */
 
 import * as z from 'zod';
 import {
@@ -18,7 +18,7 @@ import {
   uid,
 } from './values.ts';
 
-/** The outcome of a password set, with a session of the new generation if the client requested one. */
+/** The outcome of setting a password. Includes a new session if the client requested one. */
 const passwordSet = ending('password-set', { uid, verified: z.boolean(), session: newSession.optional() });
 
 const forgotToken = { passwordForgotToken: token, ttlSeconds: z.int().nonnegative(), tries: z.int().nonnegative() };
@@ -33,7 +33,7 @@ export const passwordCommands = {
       ...passwordRefusals,
     ]),
   },
-  /** Sets a new password and keeps kB; ends every token of the account, and notifies its owner by mail. */
+  /** Sets a new password and keeps kB. Revokes all of the account's tokens, and notifies the user by email. */
   finishPasswordChange: {
     input: z.strictObject({
       proof: hawkProof,
@@ -57,7 +57,7 @@ export const passwordCommands = {
       ending('unknown-account', {}),
     ]),
   },
-  /** Mails the same code of the same token again. */
+  /** Resends the token's existing code. */
   resendForgotCode: {
     input: z.strictObject({ proof: hawkProof, mail: mailContext, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
@@ -66,7 +66,7 @@ export const passwordCommands = {
       ending('invalid-token', {}),
     ]),
   },
-  /** Exchanges the mailed code for an account reset token; this also verifies the e-mail address and unlocks the account. */
+  /** Exchanges the emailed code for an account reset token. Also verifies the email address and unlocks the account. */
   verifyForgotCode: {
     input: z.strictObject({
       proof: hawkProof,
@@ -81,7 +81,7 @@ export const passwordCommands = {
       ending('invalid-token', {}),
     ]),
   },
-  /** Sets a new password and a new kB; ends every token of the account. */
+  /** Sets a new password and a new kB, and revokes all of the account's tokens. */
   resetAccount: {
     input: z.strictObject({
       proof: hawkProof,

@@ -1,4 +1,4 @@
-/** Commands on sessions and devices. */
+/** Commands for sessions and devices. */
 
 import * as z from 'zod';
 import { DEVICE_COMMANDS_MAX } from '../ports.ts';
@@ -14,11 +14,11 @@ import {
   TYPED,
 } from './values.ts';
 
-/** Encrypted text, a third longer than its content: the addresses of a thousand open tabs, which a browser asks another device to close at once. */
+/** Maximum payload size. It fits a close-tabs command with 1,000 URLs, after encryption has added a third. */
 export const DEVICE_COMMAND_CHARACTERS_MAX = 131_072;
 
 export const sessionCommands = {
-  /** Checks the password and opens a session. A wrong one is counted, and may lock the account. */
+  /** Checks the password and creates a session. Wrong passwords are counted and may lock the account. */
   login: {
     input: z.strictObject({
       ...passwordInput,
@@ -35,7 +35,9 @@ export const sessionCommands = {
       ...passwordRefusals,
     ]),
   },
-  /** Records, if possible, when and by which program the session was last used, and the locale of an account that has none. */
+  /**
+   * Records the session's last access time and user agent, and sets the account's locale if it has none. Best effort.
+   */
   touchSession: {
     input: z.strictObject({
       proof: hawkProof,
@@ -46,7 +48,7 @@ export const sessionCommands = {
     newer: ['isForSync'],
     outcome: z.discriminatedUnion('outcome', [ending('touched', {}), ending('invalid-token', {})]),
   },
-  /** Ends the session that signed the request, or another one of the same account by its token id. */
+  /** Revokes the session that signed the request, or the same account's session with `otherTokenId`. */
   destroySession: {
     input: z.strictObject({ proof: hawkProof, otherTokenId: hexBytes(32).optional(), request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [ending('destroyed', {}), ending('invalid-token', {})]),
@@ -63,7 +65,7 @@ export const sessionCommands = {
       ending('invalid-token', {}),
     ]),
   },
-  /** Puts a message into the queue of another device of the account. */
+  /** Queues a message for another device of the account. */
   sendDeviceCommand: {
     input: z.strictObject({
       proof: hawkProof,
@@ -80,7 +82,7 @@ export const sessionCommands = {
       ending('invalid-token', {}),
     ]),
   },
-  /** Returns the device's messages from an index on, and earlier ones that were never delivered to it. */
+  /** Returns the device's messages starting at index `from`, plus earlier ones that were never delivered. */
   takeDeviceCommands: {
     input: z.strictObject({
       proof: hawkProof,

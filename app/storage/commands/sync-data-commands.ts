@@ -1,14 +1,17 @@
-/** Commands on the data of Firefox Sync that an account stores, where the storage node is a service of ours. */
+/** Commands for an account's Firefox Sync data on our own storage service. */
 
 import * as z from 'zod';
 import { userKeyed } from '../../platform/user-keyed.ts';
 import { ending, hawkProof, passwordInput, passwordRefusals, requestContext, TYPED } from './values.ts';
 
-/** The data, or a part of them, are on a node that is not ours to ask. */
+/** Some or all of the data is on an external storage node. */
 const elsewhere = ending('elsewhere', {});
 
 export const syncDataCommands = {
-  /** Asked of dbwriters although it writes nothing: they alone may ask for a person's data, and only by that person's own request. */
+  /**
+   * Returns the size of each collection. This read is a command because only dbwriters may query a user's data, and
+   * only with that user's signed request.
+   */
   measureSyncData: {
     input: z.strictObject({ proof: hawkProof, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
@@ -17,7 +20,7 @@ export const syncDataCommands = {
       ending('invalid-token', {}),
     ]),
   },
-  /** Deletes all of them. Devices that are signed in upload theirs again. */
+  /** Deletes all of the account's Sync data. Signed-in devices upload their copies again. */
   deleteSyncData: {
     input: z.strictObject({ ...passwordInput, request: requestContext }),
     newer: TYPED,

@@ -1,6 +1,6 @@
-/** The tables of commands: every write that a caller can ask a dbwriter for, with the schema of its input and of its outcomes. */
+/** Command tables: every command that a dbwriter accepts, with its input and outcome schemas. */
 
-// The dbwriter's routes and the remote writer are made from these tables.
+// The dbwriter's routes and the remote writer are generated from these tables.
 
 import type * as z from 'zod';
 import { accountCommands } from './account-commands.ts';
@@ -15,14 +15,14 @@ import { syncDataCommands } from './sync-data-commands.ts';
 interface CommandSchemas {
   readonly input: z.ZodType;
   readonly outcome: z.ZodType;
-  /** Optional members of the input that older dbwriters in service may not know, and would refuse. */
+  /** Optional input fields that a dbwriter of an older release may reject as unknown. */
   readonly newer?: readonly string[];
 }
 export type CommandTable = Readonly<Record<string, CommandSchemas>>;
 
 /**
- * The writer of a table, as callers use it. Expected endings are outcomes; only StoreUnavailable is thrown
- * (the remote writer also throws it when no dbwriter answers).
+ * The client interface for a command table. Expected results are returned as outcomes. Methods throw only
+ * StoreUnavailable, including when no dbwriter responds.
  */
 export type WriterOf<Table extends CommandTable> = {
   readonly [Name in keyof Table]: (input: z.infer<Table[Name]['input']>) => Promise<z.infer<Table[Name]['outcome']>>;

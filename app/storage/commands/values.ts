@@ -4,7 +4,7 @@ import * as z from 'zod';
 
 const HEX = /^(?:[0-9a-f]{2})+$/;
 
-/** Lower-case hex of exactly so many bytes. */
+/** Lowercase hex that encodes exactly `bytes` bytes. */
 export const hexBytes = (bytes: number) =>
   z
     .string()
@@ -14,16 +14,16 @@ export const hexBytes = (bytes: number) =>
 export const uid = hexBytes(16);
 export const token = hexBytes(32);
 export const email = z.string().min(3).max(255);
-/** The e-mail address as the user typed it: the client derived the password's proof with this spelling. */
+/** The email address as the user typed it. The client derived authPW from this spelling. */
 export const typedEmail = email.optional();
-/** Members of an input that dbwriters of older releases refuse, and that are therefore not sent to these. */
+/** Input fields that older dbwriters reject. The remote writer retries without them. */
 export const TYPED = ['typedEmail'] as const;
 /** Whole seconds since the epoch. */
 const seconds = z.int().nonnegative();
 
 const verifierVersion = z.union([z.literal(0), z.literal(1), z.literal(2)]);
 
-/** A password after the webhead's stretcher: it proves that the client knows the password, and does not reveal it. */
+/** The output of the webhead's password hashing. It proves that the client knows the password without revealing it. */
 export const stretchedPassword = z.strictObject({
   authSalt: hexBytes(32),
   verifierVersion,
@@ -32,10 +32,13 @@ export const stretchedPassword = z.strictObject({
 });
 export type StretchedPassword = z.infer<typeof stretchedPassword>;
 
-/** A password that a command checks: of which account, and by which address as the user typed it. Goes with `newer: TYPED`. */
+/** The input fields of a command that checks a password. Use together with `newer: TYPED`. */
 export const passwordInput = { uid, email, typedEmail, password: stretchedPassword } as const;
 
-/** The client's own signed request, or its refresh token: the dbwriter verifies it against the store before it acts for the client. */
+/**
+ * The client's credential: its signed request or refresh token. The dbwriter verifies it against the store before
+ * acting for the client.
+ */
 export const hawkProof = z.strictObject({
   authorization: z.string().min(1).max(4096),
   method: z.enum(['GET', 'POST']),
@@ -44,7 +47,7 @@ export const hawkProof = z.strictObject({
 });
 export type HawkProof = z.infer<typeof hawkProof>;
 
-/** Where a request came from, as limits and records need it. */
+/** Client details for rate limits and stored records. */
 export const requestContext = z.strictObject({
   clientAddress: z.string().max(64),
   userAgent: z.string().max(255).nullable(),
@@ -53,7 +56,7 @@ export const requestContext = z.strictObject({
 });
 export type RequestContext = z.infer<typeof requestContext>;
 
-/** Parameters that a mail's link passes on to its page. */
+/** Parameters that the link in an email passes to its landing page. */
 export const mailContext = z.strictObject({
   service: z.string().max(16).optional(),
   redirectTo: z.string().max(512).optional(),
@@ -73,28 +76,31 @@ export const deviceDescription = z.strictObject({
 });
 export type DeviceDescription = z.infer<typeof deviceDescription>;
 
-/** A session for its owner. The token is returned here and never again. */
+/** A newly created session. This is the only time that its token is returned. */
 export const newSession = z.strictObject({
   sessionToken: token,
   authAt: seconds,
   keyFetchToken: token.optional(),
 });
 
-/** One outcome of a command. */
+/** Builds the schema of one command outcome. */
 export const ending = <Name extends string, Shape extends z.core.$ZodLooseShape>(name: Name, shape: Shape) =>
   z.strictObject({ outcome: z.literal(name), ...shape });
 
-/** The password was not judged: the client's address had guessed too often on this account by then. */
+/** The password was not checked, because this IP address has made too many failed attempts on the account. */
 const tooManyGuesses = ending('too-many-guesses', { retryAfterSeconds: z.int().positive() });
 
-/** The password was stretched with what is no longer the account's: stretch again, with these, without reading the account anew. */
+/**
+ * The password was hashed with an outdated salt or verifier version. Hash it again with these values; the account need
+ * not be reread.
+ */
 const passwordMoved = ending('password-moved', { authSalt: hexBytes(32), verifierVersion });
 
 /**
- * The password is wrong, or was derived with another spelling of the address. `spelling` is the one to try next, null where there is none. It is
- * only sent to webheads that send the typed address: older ones do not, and do not know this member.
+ * The password is wrong, or was derived from another spelling of the email. `spelling` is the one to try next, or null.
+ * It is returned only if the input had `typedEmail`, because older webheads do not know the field.
  */
 const wrongPassword = ending('wrong-password', { spelling: email.nullable().optional() });
 
-/** How a command ends that checks a password and does not take it. */
+/** The outcomes of a failed password check. */
 export const passwordRefusals = [wrongPassword, passwordMoved, tooManyGuesses, ending('unknown-account', {})] as const;

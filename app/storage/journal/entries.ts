@@ -1,4 +1,7 @@
-/** The journal: what a restore of the ring must not take back, kept outside of the ring. It names accounts by uid, and has no address. */
+/**
+ * Journal entries: account changes that a Cassandra restore must not undo, stored outside Cassandra. They contain uids
+ * but no email addresses.
+ */
 
 import * as z from 'zod';
 import type { AccountEvent } from '../records.ts';
@@ -10,20 +13,20 @@ const at = z.number();
 const journalEntry = z.discriminatedUnion('kind', [
   z.object({ kind: z.enum(['delete', 'verified']), uid, at }),
   z.object({ kind: z.enum(['reset', 'passwordChange']), uid, at, generation: z.int().positive() }),
-  // Tells a journal in which nothing happened from one that nobody wrote.
+  // Distinguishes an idle journal from one whose writer was not running.
   z.object({ kind: z.literal('heartbeat'), at }),
 ]);
 export type JournalEntry = Readonly<z.infer<typeof journalEntry>>;
 
-/** Lines that are only added to. */
+/** An append-only log of lines. */
 export interface Lines {
-  /** Resolves when they are stored for good. */
+  /** Resolves once the lines are durable. */
   append(lines: readonly string[]): Promise<void>;
-  /** @param since in ms: what was stored before may be left out. */
+  /** @param since epoch ms. Lines stored earlier may be omitted. */
   read(since: number): AsyncIterable<string>;
 }
 
-/** The entries of account events: a login has none. */
+/** Converts account events to journal entries. Logins are not journaled. */
 export function entriesOf(events: readonly AccountEvent[]): readonly JournalEntry[] {
   return events.flatMap(({ kind, uid, at, details }): JournalEntry[] => {
     if (kind === 'login') return [];
@@ -32,7 +35,9 @@ export function entriesOf(events: readonly AccountEvent[]): readonly JournalEntr
   });
 }
 
-/** @returns undefined for a line that its writer did not end, and wrote again; and for a kind that this release does not know. */
+/**
+ * @returns undefined for a truncated line (which its writer has retried), or for an entry kind unknown to this release.
+ */
 export function readEntry(line: string): JournalEntry | undefined {
   try {
     return journalEntry.parse(JSON.parse(line));

@@ -1,4 +1,4 @@
-/** A journal in a file, for a ring of tests: nothing ever shortens it. */
+/** A file backend for the journal, for test clusters. The file is never truncated. */
 
 import { existsSync } from 'node:fs';
 import { appendFile, open } from 'node:fs/promises';
@@ -6,7 +6,7 @@ import type { Lines } from './entries.ts';
 
 export function fileLines(path: string): Lines {
   return {
-    // The break comes first: a writer before may have died within its line.
+    // Start with a newline, in case the previous writer crashed mid-line.
     append: (lines) => appendFile(path, `\n${lines.join('\n')}`, { flush: true, mode: 0o600 }),
     read: async function* () {
       if (existsSync(path)) yield* (await open(path)).readLines();

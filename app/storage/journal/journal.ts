@@ -1,21 +1,21 @@
-/** Opens the journal of a region, wherever it is. */
+/** Opens a region's journal, in a file or in CloudWatch Logs. */
 
 import { type JournalEntry, readEntry } from './entries.ts';
 import { fileLines } from './file.ts';
 import { logGroupLines } from './log-group.ts';
 
 export interface Journal {
-  /** Any number of writers may do so at once. An entry that is there twice does no harm. */
+  /** Safe for concurrent writers. Duplicate entries are harmless. */
   append(entries: readonly JournalEntry[]): Promise<void>;
-  /** @param since in ms: what was written before may be left out. */
+  /** @param since epoch ms. Entries written earlier may be omitted. */
   read(since: number): AsyncIterable<JournalEntry>;
 }
 
-/** The reader of a region's feed that writes its journal. */
+/** The name of the feed consumer that writes the journal. */
 export const JOURNAL_READER = 'journal';
 const FILE = 'file:';
 
-/** @param place `file:` and a path, or the ARN of a log group of CloudWatch. */
+/** @param location `file:PATH`, or the ARN of a CloudWatch log group. */
 export function openJournal(place: string): Journal {
   const lines = place.startsWith(FILE) ? fileLines(place.slice(FILE.length)) : logGroupLines(place);
   return {

@@ -1,10 +1,13 @@
-/** A journal in a log group of CloudWatch: whoever may add to one can neither change nor delete what is in it. */
+/**
+ * A CloudWatch Logs backend for the journal. Permission to append to a log group does not allow changing or deleting
+ * its events.
+ */
 
 import type { Lines } from './entries.ts';
 
-/** The one stream that the role of dbwriters may write. */
+/** The only log stream that the dbwriter's IAM role may write to. */
 const STREAM = 'entries';
-/** Less than the lease on the feed. */
+/** Must be shorter than the feed lease. */
 const WRITE_MS_MAX = 10_000;
 const PAGE_MS_MAX = 120_000;
 
@@ -16,7 +19,7 @@ export function logGroupLines(arn: string): Lines {
     append: async (lines) => {
       connected ??= connect(region);
       const { sdk, client } = await connected;
-      // Not the time of an event: CloudWatch drops what is older than two weeks.
+      // Use the current time instead of the event's, because CloudWatch rejects timestamps older than two weeks.
       const logEvents = lines.map((message) => ({ message, timestamp: Date.now() }));
       const put = () => client.send(new sdk.PutLogEventsCommand({ ...stream, logEvents }), bounded());
       const { rejectedLogEventsInfo: rejected = {} } = await put().catch(async (error: unknown) => {
@@ -24,7 +27,8 @@ export function logGroupLines(arn: string): Lines {
         await client.send(new sdk.CreateLogStreamCommand(stream), bounded());
         return put();
       });
-      if (Object.keys(rejected).length > 0) throw new Error(`${arn} refuses the time of this machine: set its clock`);
+      if (Object.keys(rejected).length > 0)
+        throw new Error(`${arn} rejected the timestamps from this host: correct its clock`);
     },
     read: async function* (startTime) {
       connected ??= connect(region);

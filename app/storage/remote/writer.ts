@@ -1,4 +1,4 @@
-/** The writer of other services: sends each command to a dbwriter, and returns its outcome. */
+/** The dbwriter client, with which other services send commands and receive their outcomes. */
 
 import { NeighbourUnavailable, type ServiceAnswer, type ServiceCaller } from '../../platform/service-call/caller.ts';
 import type { CommandTable, WriterOf } from '../commands/table.ts';
@@ -6,8 +6,8 @@ import { StoreUnavailable } from '../errors.ts';
 import { isIdempotent } from './idempotent.ts';
 
 /**
- * Makes a writer for the commands of a table. When no dbwriter answers within the caller's time limit, every method throws
- * StoreUnavailable, and the write may or may not have happened.
+ * Creates a client for a command table. If no dbwriter responds in time, a method throws StoreUnavailable, and the
+ * write may or may not have been applied.
  */
 export function createRemoteWriter<const Table extends CommandTable>(
   table: Table,
@@ -16,7 +16,7 @@ export function createRemoteWriter<const Table extends CommandTable>(
   const call = (name: string, input: object) =>
     caller.call(`/v1/commands/${name}`, input, { idempotent: isIdempotent(name, input) }).catch((cause: unknown) => {
       if (!(cause instanceof NeighbourUnavailable)) throw cause;
-      throw new StoreUnavailable(`no dbwriter answered ${name}`, { cause, outcomeUnknown: true });
+      throw new StoreUnavailable(`no dbwriter responded to ${name}`, { cause, outcomeUnknown: true });
     });
   const send = async (name: string, input: object) => {
     const answer = await call(name, input);
@@ -30,7 +30,7 @@ export function createRemoteWriter<const Table extends CommandTable>(
   ) as unknown as WriterOf<Table>;
 }
 
-/** Whether a dbwriter refused an input because of an unknown member; it has done nothing then. */
+/** Whether the dbwriter rejected the input because of an unknown field, in which case it did not run the command. */
 function isOfOlderRelease({ statusCode, body }: ServiceAnswer): boolean {
   return statusCode === 400 && JSON.stringify(body).includes('body: unrecognized_keys');
 }
@@ -38,5 +38,5 @@ function isOfOlderRelease({ statusCode, body }: ServiceAnswer): boolean {
 function outcomeOf(table: CommandTable, name: string, { statusCode, body }: ServiceAnswer): unknown {
   const parsed = statusCode === 200 ? table[name]?.outcome.safeParse(body) : undefined;
   if (parsed?.success === true) return parsed.data;
-  throw new StoreUnavailable(`a dbwriter refused ${name} with ${statusCode}`, { outcomeUnknown: statusCode === 200 });
+  throw new StoreUnavailable(`a dbwriter rejected ${name} with ${statusCode}`, { outcomeUnknown: statusCode === 200 });
 }

@@ -1,4 +1,4 @@
-/** The steps that make, change and end accounts in a SQL store. */
+/** Creates, updates and deletes accounts in a SQL store. */
 
 import type { Transaction } from 'kysely';
 import type { AccountStore } from '../ports.ts';
@@ -32,7 +32,7 @@ export function createAccountSteps(context: SqlStoreContext): AccountSteps {
   return {
     sealedAccountByUid: (uid) => storeStep(() => findSealedAccount(database, 'uid', uid)),
     sealedAccountByEmail: (email) => storeStep(() => findSealedAccount(database, 'normalizedEmail', email)),
-    // There are no other regions to ask.
+    // A SQL store has one region, so every read is authoritative.
     confirmedAccount: ({ uid }) => storeStep(() => findSealedAccount(database, 'uid', uid)),
 
     createAccount: (account, options) =>
@@ -143,7 +143,7 @@ export function createAccountSteps(context: SqlStoreContext): AccountSteps {
   };
 }
 
-/** Rolls the transaction back, so that the account which should be replaced stays. */
+/** Thrown to roll back the transaction, which restores the account that was to be replaced. */
 class EmailTaken extends Error {
   override readonly name = 'EmailTaken';
 }
@@ -162,12 +162,14 @@ async function claimEmail(
 ): Promise<'created'> {
   if (replacesUid !== undefined) {
     const deletion = { uid: replacesUid, deadAt: account.createdAt, onlyUnverified: true };
-    if (!(await killAccount(transaction, deletion))) throw new EmailTaken('the account is not there to be replaced');
+    if (!(await killAccount(transaction, deletion))) throw new EmailTaken('there is no unverified account to replace');
   }
   try {
     await transaction.insertInto('accounts').values(accountRow(account)).execute();
   } catch (cause) {
-    throw context.connection.isUniqueViolation(cause) ? new EmailTaken('another account holds it', { cause }) : cause;
+    throw context.connection.isUniqueViolation(cause)
+      ? new EmailTaken('another account has this email', { cause })
+      : cause;
   }
   await appendEvents(transaction, context, events);
   return 'created';
@@ -205,7 +207,7 @@ export function accountRow(account: SealedAccountRecord): AccountRow {
   return { ...account, verified: account.verified ? 1 : 0, deadAt: null, spelling: null, spellingGeneration: null };
 }
 
-/** Erases an account's data and frees its e-mail. The row stays for a while as a dead one. */
+/** Erases an account's data and frees its email. The row is retained with `deadAt` until it is pruned. */
 export async function killAccount(
   transaction: Transaction<Tables>,
   { uid, deadAt, onlyUnverified }: { uid: string; deadAt: number; onlyUnverified: boolean },
@@ -233,7 +235,7 @@ export async function killAccount(
   return true;
 }
 
-/** The new generation alone makes older tokens useless; marking them dead lets them be pruned. */
+/** The new generation already invalidates older tokens. Setting `deadAt` lets them be pruned. */
 async function killTokens(
   transaction: Transaction<Tables>,
   { uid, deadAt }: { uid: string; deadAt: number },

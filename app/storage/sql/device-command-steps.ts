@@ -1,4 +1,4 @@
-/** The steps on messages between devices in a SQL store. */
+/** Queues of messages between devices in a SQL store. */
 
 import { sql } from 'kysely';
 import { type AccountStore, isQueueFull } from '../ports.ts';

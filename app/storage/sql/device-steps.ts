@@ -1,4 +1,4 @@
-/** The steps on devices in a SQL store: one device a session, one session a device. */
+/** Device operations in a SQL store. They maintain a one-to-one relation between devices and sessions. */
 
 import type { Transaction } from 'kysely';
 import { type AccountStore, DEVICES_MAX } from '../ports.ts';
@@ -7,7 +7,7 @@ import type { SqlStoreContext } from './store.ts';
 import { transactionsOf } from './unavailable.ts';
 
 type DeviceSteps = Pick<AccountStore, 'registerDevice' | 'updateDevice' | 'killDevice'>;
-/** A step within a transaction, which is the first argument. */
+/** An operation that takes a transaction as its first argument. */
 type Within<Step> = Step extends (...parameters: infer Parameters) => infer Answer
   ? (transaction: Transaction<Tables>, ...parameters: Parameters) => Answer
   : never;
@@ -60,7 +60,7 @@ const killDevice: Within<DeviceSteps['killDevice']> = async (transaction, { uid,
   return 'destroyed';
 };
 
-/** Deletes a device and the messages that wait for it. */
+/** Deletes a device and its queued messages. */
 export async function deleteDevice(
   transaction: Transaction<Tables>,
   { uid, id }: { uid: string; id: string },
@@ -92,7 +92,10 @@ async function deviceOfSession(transaction: Transaction<Tables>, sessionStoredId
   return device?.id;
 }
 
-/** @returns whether the session lives. A device on a dead one would be in no list, but would count for ever. */
+/**
+ * @returns whether the session is live. A device on a revoked session would be hidden, but would count toward the limit
+ * forever.
+ */
 async function pointSessionAt(
   transaction: Transaction<Tables>,
   storedId: string,

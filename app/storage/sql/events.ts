@@ -1,4 +1,7 @@
-/** The feed of account events in a SQL store: written in the transaction of their step, read by cursor. */
+/**
+ * The account event feed in a SQL store. Events are written in the same transaction as their change, and read by
+ * cursor.
+ */
 
 import type { Transaction } from 'kysely';
 import { endCredentials } from '../end-credentials.ts';
@@ -12,7 +15,9 @@ const HOUR_MS = 3_600_000;
 const MS_DIGITS = 15;
 const COUNT_DIGITS = 6;
 
-/** Appends events within the transaction of their step, and ends old credentials at other services. Cursors increase even when the clock does not. */
+/**
+ * Appends events and revokes the service credentials that they invalidate. Cursors increase even if the clock does not.
+ */
 export async function appendEvents(
   transaction: Transaction<Tables>,
   { region, accountsHost }: Pick<SqlStoreContext, 'region' | 'accountsHost'>,
@@ -37,7 +42,10 @@ export async function appendEvents(
   }
 }
 
-/** The cursor after `last`: the event's time or, if that is not later than the last one's, the last one's time with a higher count. */
+/**
+ * Returns the cursor after `last`. It uses the event's time if that is later, and otherwise increments the sequence
+ * number.
+ */
 function nextCursor(last: string | null, at: number): string {
   const [lastMs = 0, lastCount = 0] = (last ?? '').split('-').map(Number);
   const [ms, count] = at > lastMs ? [at, 0] : [lastMs, lastCount + 1];

@@ -1,4 +1,4 @@
-/** The counters of the abuse limits in a SQL store. */
+/** Rate limit counters in a SQL store. */
 
 import type { Transaction } from 'kysely';
 import type { AccountStore } from '../ports.ts';

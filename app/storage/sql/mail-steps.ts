@@ -1,4 +1,4 @@
-/** The queue of mails in a SQL store: one row for each account and kind, deleted when its mail was sent. */
+/** The email queue in a SQL store: one row per account and kind, deleted once the email is sent. */
 
 import { CONFIRMATION, type MailEntry, type MailStore, minuteOf } from '../mail-ports.ts';
 import type { SqlStoreContext } from './store.ts';
@@ -6,7 +6,7 @@ import { storeStep, transactionsOf } from './unavailable.ts';
 
 export function createMailSteps({ connection: { database } }: SqlStoreContext): MailStore {
   const inTransaction = transactionsOf(database);
-  /** Selects the mail itself, and not a newer one that has replaced it. */
+  /** Matches this email, but not a newer one that has replaced it. */
   const isSame = ({ uid, kind, id }: MailEntry) => ({ uid, kind, id });
   return {
     addMail: (mail, { waitingMax }) =>
@@ -25,7 +25,7 @@ export function createMailSteps({ connection: { database } }: SqlStoreContext): 
             .where('minute', '>=', minute)
             .where('sealed', '!=', '')
             .limit(1);
-        // Counted from the newest: dropped mails are older than all waiting ones, and need not be read.
+        // Count from the newest, so that the query need not scan dropped emails, which are older than the pending ones.
         const oldest = await waitingSince(0).orderBy('minute', 'desc').offset(waitingMax).executeTakeFirst();
         if (oldest === undefined) return undefined;
         const confirmation = await waitingSince(oldest.minute)

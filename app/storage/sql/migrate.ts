@@ -1,4 +1,4 @@
-/** Migrates a SQL store to this release's schema, by numbered steps that the store records. */
+/** Runs the numbered schema migrations of a SQL store. */
 
 import { sql } from 'kysely';
 import { DEFAULT_MIGRATION_TABLE, type Migration, Migrator } from 'kysely/migration';
@@ -12,7 +12,7 @@ import { up as addLineage } from './migrations/0007-lineage.ts';
 import { up as indexSignUps } from './migrations/0008-expired-sign-ups.ts';
 import type { Database } from './schema.ts';
 
-/** Every step, by its number and name. A step that has run anywhere never changes; a new one gets the next number. */
+/** Never edit a migration that has run anywhere. Add one with the next number instead. */
 const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0001-accounts': { up: makeAccounts },
   '0002-assignments': { up: makeAssignments },
@@ -24,18 +24,21 @@ const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0008-expired-sign-ups': { up: indexSignUps },
 };
 
-/** The store was written by a newer release, or its recorded steps are unknown or out of order. Nothing was changed. */
+/**
+ * The store was written by a newer release, or its recorded migrations are unknown or out of order. Nothing was
+ * changed.
+ */
 export class MigrationRefused extends Error {
   override readonly name = 'MigrationRefused';
 }
 
-/** Names of the steps that the store has not run yet. Changes nothing. @throws MigrationRefused */
+/** Lists the migrations that have not run yet. Read-only. @throws MigrationRefused */
 export async function pendingMigrations(database: Database): Promise<readonly string[]> {
   const known = Object.keys(MIGRATIONS).sort();
   const executed = await executedMigrations(database);
   if (executed.some((name, index) => name !== known[index])) {
     throw new MigrationRefused(
-      `the store's schema is not one of this release: it ran ${executed.join(', ')}; this release knows ${known.join(', ')}`,
+      `the store's schema is incompatible with this release: it ran ${executed.join(', ')}; this release knows ${known.join(', ')}`,
     );
   }
   return known.slice(executed.length);
@@ -49,12 +52,12 @@ async function executedMigrations(database: Database): Promise<readonly string[]
   return rows.map(({ name }) => name);
 }
 
-/** Runs pending steps, in order. @returns the steps that ran. @throws MigrationRefused */
+/** Runs pending migrations in order. @returns their names. @throws MigrationRefused */
 export async function migrateToLatest(database: Database): Promise<readonly string[]> {
   await pendingMigrations(database);
   const { error, results = [] } = await createMigrator(database).migrateToLatest();
   if (error !== undefined) {
-    throw new MigrationRefused("the store's schema could not be brought to this release", { cause: error });
+    throw new MigrationRefused("the store's schema could not be migrated", { cause: error });
   }
   return results.map(({ migrationName }) => migrationName);
 }

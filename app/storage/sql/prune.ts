@@ -1,4 +1,4 @@
-/** Removes expired rows, in steps so small that no write waits long for them. */
+/** Deletes expired rows from a SQL store, in small batches so that writes are not blocked for long. */
 
 import { DEVICE_COMMAND_LIFETIME_MS, MAIL_LIFETIME_MS, TOKEN_LIFETIME_MS } from '../../accounts/lifetimes.ts';
 import { MARKED_CODE_PATTERN, UNVERIFIED_LIFETIME_MS } from '../../accounts/sign-up-marks.ts';
@@ -25,8 +25,8 @@ export async function pruneRows(database: Database, { region, options }: Omit<Re
   return options.rowsMax - left;
 }
 
-// Keys are found first, by an index of expired rows only, and rows are removed by key: not every dialect has a delete with a limit.
-// The delete repeats the conditions that a client may have changed in between.
+// Each function selects expired keys by index and then deletes by key, because not every dialect supports DELETE with
+// LIMIT. The delete rechecks any condition that a client may have changed in between.
 const REMOVALS: readonly ((database: Database, removal: Removal) => Promise<number>)[] = [
   endIdleSessions,
   removeDeadSessions,
@@ -90,7 +90,7 @@ async function removeDeadTokens(database: Database, { options, rows }: Removal):
   return keys.length;
 }
 
-/** Removes unused tokens. A key fetch token has no lifetime of its own: it ends when the session that was created with it would. */
+/** Removes unused tokens. A key fetch token has no fixed lifetime and uses the session idle timeout. */
 function removeOldTokens(kind: OneTimeTokenKind) {
   return async (database: Database, { options, rows }: Removal): Promise<number> => {
     const lifeMs = kind === 'keyFetchToken' ? options.sessionIdleMs : TOKEN_LIFETIME_MS[kind];

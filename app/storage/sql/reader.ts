@@ -1,4 +1,4 @@
-/** Reads of the SQL stores. */
+/** The account reader for SQL stores. */
 
 import type { CompiledQuery } from 'kysely';
 import { type AccountReader, DEVICE_COMMANDS_MAX, DEVICES_MAX, SESSIONS_MAX } from '../ports.ts';
@@ -40,16 +40,16 @@ const SESSION_COLUMNS = [
 
 type ReadAccountRow = Pick<AccountRow, (typeof ACCOUNT_COLUMNS)[number]>;
 
-/** An account's row as a record; undefined for a dead one. */
+/** Converts an account row to a record. Returns undefined for a deleted account. */
 export function accountRecord(row: ReadAccountRow | undefined): AccountRecord | undefined {
   if (row === undefined || row.normalizedEmail === null) return undefined;
   return { ...row, normalizedEmail: row.normalizedEmail, verified: row.verified === 1 };
 }
 
-/** Makes the reader of an open connection. Closing the reader closes the connection. */
+/** Creates a reader on an open connection. Closing the reader closes the connection. */
 export function createSqlReader(connection: SqlConnection): AccountReader {
   const { database } = connection;
-  // Compiled at the first use: a reader may be made before the store's tables exist.
+  // Prepared lazily, because the reader may be created before the tables exist.
   const sessionById = lazily(() => connection.prepareFirst(sessionQuery(database)));
   const byEmail = lazily(() => connection.prepareFirst(accountQuery(database, 'normalizedEmail')));
   const byUid = lazily(() => connection.prepareFirst(accountQuery(database, 'uid')));
@@ -119,7 +119,7 @@ function accountQuery(database: Database, by: 'uid' | 'normalizedEmail'): Compil
   return database.selectFrom('accounts').select(ACCOUNT_COLUMNS).where(by, '=', '').compile();
 }
 
-/** A session and its account in one row: an account's columns are prefixed, since both tables have some names in common. */
+/** Joins a session with its account. Account columns are prefixed where the names collide. */
 function sessionQuery(database: Database) {
   return database
     .selectFrom('sessions as s')
@@ -143,7 +143,7 @@ function sessionQuery(database: Database) {
 
 type JoinedRow = ReturnType<typeof sessionQuery> extends CompiledQuery<infer Row> ? Row : never;
 
-/** Names each column, here and below: object rest syntax would take as long as all other work on the row. */
+/** Lists each column explicitly, here and below, because object rest syntax would double the time per row. */
 function sessionRecord(row: SessionRow): SessionRecord {
   return {
     storedId: row.storedId,

@@ -1,4 +1,4 @@
-/** The tables of the SQL stores, as types for kysely. Columns have the names of the records' members, so that rows need no mapping. */
+/** Kysely types for the SQL tables. Columns are named after record fields, so that rows need no mapping. */
 
 import type { Generated, Kysely } from 'kysely';
 import type { VerifierVersion } from '../../accounts/verifier.ts';
@@ -6,7 +6,7 @@ import type { DeviceCommandRecord, DeviceRecord, LimitRecord, OneTimeTokenRecord
 
 export interface AccountRow {
   uid: string;
-  /** Null for a dead account: the e-mail is free, since unique indexes allow several nulls in either dialect. */
+  /** Null for a deleted account. This frees the email, because unique indexes allow multiple nulls in both dialects. */
   normalizedEmail: string | null;
   email: string;
   /** 0 or 1: neither dialect has a boolean. */
@@ -50,7 +50,7 @@ export interface MailRow {
   uid: string;
   kind: string;
   id: string;
-  /** Empty for a mail that is not tried again. */
+  /** Empty if the email will not be retried. */
   sealed: string;
   takenAt: number;
   /** Minutes since the epoch. */
@@ -58,7 +58,7 @@ export interface MailRow {
   failedAt: number | null;
 }
 
-/** Tables of the token server have the names and columns that its operators know. Times are ms since the epoch. */
+/** The token server tables keep Mozilla's table and column names. Times are epoch ms. */
 interface ServiceRow {
   id: Generated<number>;
   service: string;
@@ -87,7 +87,7 @@ interface UserRow {
   created_at: number;
   /** Null while it is the user's current row. */
   replaced_at: number | null;
-  /** 0 once the data that the user left there are purged. */
+  /** 0 once the user's data has been purged from the node. */
   nodeid: number;
   keys_changed_at: number | bigint | null;
 }
@@ -107,7 +107,7 @@ export interface Tables {
   nodes: NodeRow;
   users: UserRow;
   feedReaders: { region: string; reader: string; cursor: string | null; holder: string; heldUntil: number };
-  /** Users who were given the node up to this time get another one. */
+  /** Users who were assigned to the node up to `revoked_before` are reassigned. */
   node_meta: { node_id: number; revoked_before: number };
 }
 

@@ -22,13 +22,13 @@ export interface SqlStoreContext {
   readonly connection: SqlConnection;
   /** The region of the events. */
   readonly region: string;
-  /** Services know an account of ours as its uid at this host. */
+  /** The host in `UID@HOST`, the address by which services know our accounts. */
   readonly accountsHost: string;
   /** ms since the epoch */
   readonly now: () => number;
 }
 
-/** Makes the store of an open connection whose schema is current. Closing the store closes the connection. */
+/** Creates the store on an open connection. The schema must be current. Closing the store closes the connection. */
 export function createSqlStore(context: SqlStoreContext): AccountStore & AssignmentStore {
   const { connection, region } = context;
   return {

@@ -1,4 +1,4 @@
-/** The steps on sessions and one-time tokens in a SQL store. */
+/** Session and one-time token operations in a SQL store. */
 
 import type { AccountStore } from '../ports.ts';
 import { isReplacedByNext } from '../records.ts';
@@ -94,7 +94,7 @@ export function createTokenSteps(context: SqlStoreContext): TokenSteps {
 
     spendTry: (storedId) =>
       inTransaction(async (transaction) => {
-        // The update itself counts: two simultaneous guesses must not count as one.
+        // Decrement in SQL, so that two concurrent guesses cannot count as one.
         await transaction
           .updateTable('oneTimeTokens')
           .set(({ eb }) => ({ triesLeft: eb('triesLeft', '-', 1) }))

@@ -1,4 +1,4 @@
-/** What is left of a ring when a process is killed that cannot clean up any more: nothing, at once or at the next start. */
+/** Tests that a test cluster leaks nothing when its owner or supervisor is killed. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,7 +15,7 @@ import { supervisorClient } from '../../../tools/prove/ring/supervisor-client.ts
 import { startRing } from '../../../tools/prove/ring/use-ring.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
 
-/** On a machine that is busy with other tests. */
+/** Generous, for a host that is running other tests. */
 const SLOW_MS_MAX = 120_000;
 const GONE_MS_MAX = 90_000;
 
@@ -23,7 +23,7 @@ interface Owned {
   readonly owner: number;
   readonly supervisor: number;
   readonly runFolder: string;
-  /** The ring's nodes and their supervisor. */
+  /** The Cassandra nodes and their supervisor. */
   readonly processes: readonly ProcessIdentity[];
   readonly slot: number;
 }
@@ -37,7 +37,7 @@ function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
-    // It is gone, as it should be.
+    // The process has already exited.
   }
 }
 
@@ -66,7 +66,7 @@ async function takeRing(): Promise<Owned> {
 async function until(holds: () => boolean): Promise<void> {
   const deadline = Date.now() + GONE_MS_MAX;
   while (!holds()) {
-    if (Date.now() > deadline) throw new Error(`not after ${GONE_MS_MAX} ms`);
+    if (Date.now() > deadline) throw new Error(`condition not met within ${GONE_MS_MAX} ms`);
     await sleep(50);
   }
 }
@@ -79,9 +79,9 @@ function leftOf({ processes, runFolder, slot }: Owned) {
   };
 }
 
-describeRing('a ring', () => {
+describeRing('a test cluster', () => {
   test(
-    'whose owner is killed ends, with its nodes, its network and its folder',
+    'removes its nodes, network and directory when its owner is killed',
     async () => {
       const owned = await takeRing();
       expect(leftOf(owned)).toEqual({ processes: 3, namespaces: 5, folder: true });
@@ -93,7 +93,7 @@ describeRing('a ring', () => {
   );
 
   test(
-    'whose supervisor is killed loses its nodes at once, and the next ring removes the rest',
+    'loses its nodes when its supervisor is killed, and the next cluster cleans up the rest',
     async () => {
       const owned = await takeRing();
       kill(owned.supervisor);
@@ -103,7 +103,7 @@ describeRing('a ring', () => {
       try {
         expect(existsSync(owned.runFolder)).toBe(false);
         const nodes = (await next.status()).nodes.map(({ state }) => state);
-        // One of each region, the witness, and a spare one.
+        // One node per region, the witness, and a spare.
         expect(nodes).toEqual(['stopped', 'stopped', 'stopped', 'stopped']);
       } finally {
         await next.end();

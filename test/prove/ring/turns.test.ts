@@ -1,9 +1,9 @@
-/** Whose turn it is with a ring. */
+/** Tests the lock on the shared test cluster. */
 
 import { expect, test } from '@jest/globals';
 import { createTurns } from '../../../tools/prove/ring/turns.ts';
 
-test('one has a ring at a time, in the order of asking, and nobody before it is mended', async () => {
+test('grants the lock in FIFO order, and only after the cluster has been reset', async () => {
   const told: string[] = [];
   const mending = Promise.withResolvers<void>();
   const take = createTurns(async () => {

@@ -1,4 +1,4 @@
-/** The accounts of a simulated ring: one row an e-mail, decided for the whole world, seen in each region with a lag. */
+/** Accounts in the simulated store: one row per email, updated atomically and replicated to each region with a lag. */
 
 import type { SealedAccountRecord } from '../../../app/storage/records.ts';
 import type { TestbedStore } from '../../../tools/prove/workload/testbed.ts';
@@ -11,7 +11,7 @@ type AccountSteps = Pick<
 
 export interface SimulatedAccounts {
   stepsIn(view: View): AccountSteps;
-  /** The account that a token of this uid and generation belongs to: what the region sees, or, where that is behind, what all know. */
+  /** Returns a token's account from the region's view, or from the global state if the view is stale. */
   accountOf(view: View, token: { uid: string; generation: number }): SealedAccountRecord | undefined;
 }
 
@@ -26,7 +26,10 @@ export function simulateAccounts(wire: Wire): SimulatedAccounts {
     if (known !== undefined) view.claimsBefore.set(email, known);
     view.claims.set(email, claim);
   };
-  /** `change` sees the row as it stands, and answers what it makes of it, if anything; null ends the account. */
+  /**
+   * Simulates an LWT. `change` gets the current account and returns the new one: null to delete it, or undefined for no
+   * change.
+   */
   const decide: Decide = (view, email, change) =>
     wire.write(() => {
       const seen = has('claims-decided-per-region') ? view.claims.get(email) : world.get(email);

@@ -1,4 +1,4 @@
-/** The stores of two regions, as simple as can be, with lag, races and unknown outcomes: sound, or with one fault. */
+/** A minimal in-memory store for two regions, with lag, races and unknown outcomes. It can have one injected bug. */
 
 import type { TestbedRegion } from '../../../tools/prove/workload/testbed.ts';
 import { simulateAccounts } from './accounts.ts';

@@ -1,4 +1,4 @@
-/** The tokens of a simulated ring: each region's own, seen in the others with a lag, and dead for good once dead. */
+/** Tokens in the simulated store. They are written locally and replicated with a lag, and revocation is permanent. */
 
 import type { OneTimeTokenRecord } from '../../../app/storage/records.ts';
 import type { TestbedStore } from '../../../tools/prove/workload/testbed.ts';
@@ -75,7 +75,7 @@ export function simulateTokens(wire: Wire, accounts: SimulatedAccounts): (view: 
   });
 }
 
-/** Of tokens of one kind and account only the newest lives, in whichever order they arrive. */
+/** Revokes all but the newest token of an account and kind, regardless of arrival order. */
 function leaveNewest(tokens: Map<string, OneTimeTokenRecord>, { kind, uid }: OneTimeTokenRecord): void {
   if (kind === 'keyFetchToken') return;
   const same = [...tokens.values()].filter((one) => one.kind === kind && one.uid === uid);

@@ -1,9 +1,9 @@
-/** A clock that jumps from one thing to be done to the next: hours of a simulated ring pass in no time, and in the same order for the same seed. */
+/** A virtual clock that jumps to the next timer, which makes simulations fast and deterministic. */
 
 import type { Clock } from '../../../tools/prove/workload/testbed.ts';
 
 interface VirtualClock extends Clock {
-  /** Lets time pass until the promise has settled. @throws Error when nothing is left that could settle it */
+  /** Advances time until the promise settles. @throws Error if no timers remain. */
   drive<Value>(promise: Promise<Value>): Promise<Value>;
 }
 
@@ -26,7 +26,7 @@ export function createVirtualClock(startsAt = 1_700_000_000_000): VirtualClock {
       };
       promise.then(settle, settle);
       for (;;) {
-        // Whatever the last one that woke has to do is done before time goes on.
+        // Drain the microtasks of the last timer before advancing.
         await new Promise((resolve) => setImmediate(resolve));
         if (settled) return promise;
         const next = sleepers.shift();

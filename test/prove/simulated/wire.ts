@@ -1,11 +1,11 @@
-/** What the stores of a simulated ring share: what each region sees, how a write comes about and gets around, and which fault the ring has. */
+/** The core of the simulated store: per-region views, write failures, replication and bug injection. */
 
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { OneTimeTokenRecord, SealedAccountRecord, SessionRecord } from '../../../app/storage/records.ts';
 import type { Random } from '../../../tools/prove/workload/random.ts';
 import type { Clock } from '../../../tools/prove/workload/testbed.ts';
 
-/** The faults that naive stores have, one of which a simulated ring may be given. */
+/** The bugs that can be injected, typical of naive stores. */
 export const FAULTS = [
   'claims-decided-per-region',
   'verified-is-replaced',
@@ -24,33 +24,33 @@ export const FAULTS = [
 ] as const;
 export type Fault = (typeof FAULTS)[number];
 
-/** ms that a write takes at most until another region reads it. */
+/** Maximum replication lag. */
 export const SIMULATED_LAG_MS_MAX = 60;
 const STEP_MS_MAX = 15;
 const UNKNOWN_SHARE = 0.08;
 const UNAVAILABLE_SHARE = 0.04;
-/** Of the writes whose outcome nobody is told. */
+/** Among writes with an unknown outcome, the shares that are applied immediately and later. */
 const DONE_SHARE = 0.4;
 const DONE_LATER_SHARE = 0.3;
 const LATE_MS_MAX = 200;
 const FORGOTTEN_SHARE = 0.1;
 
-/** The row of one e-mail. A later version overrules an earlier one wherever it arrives. */
+/** The row of one email. The highest version wins. */
 export interface Claim {
   readonly version: number;
-  /** Undefined: ended. */
+  /** Undefined if the account is deleted. */
   readonly account: SealedAccountRecord | undefined;
 }
 
-/** What one region sees. */
+/** One region's replica. */
 export interface View {
   readonly name: string;
   readonly claims: Map<string, Claim>;
-  /** The version before the one that is seen. */
+  /** The previous version of each row. */
   readonly claimsBefore: Map<string, Claim>;
   readonly sessions: Map<string, SessionRecord>;
   readonly tokens: Map<string, OneTimeTokenRecord>;
-  /** When tokens died, by their stored ids: a row that arrives after its death is dead. */
+  /** Revocation times by stored id. They also apply to rows that replicate later. */
   readonly deaths: Map<string, number>;
 }
 
@@ -58,13 +58,13 @@ export interface Wire {
   readonly views: readonly View[];
   readonly random: Random;
   has(fault: Fault): boolean;
-  /** Whether this is one of the writes that a forgetful ring forgets. */
+  /** Whether the injected bug drops this write. */
   forgets(fault: Fault): boolean;
-  /** Time passes. */
+  /** Waits for a random latency. */
   step(): Promise<void>;
-  /** One write: it happens, or it does not, or nobody is told which. */
+  /** Runs a write that randomly succeeds, fails, or has an unknown outcome. */
   write<Result>(run: () => Result): Promise<Result>;
-  /** Shows a write in its own region at once, in the others with a lag. */
+  /** Applies a write to its own region immediately, and to the others after a lag. */
   spread(from: View, show: (view: View) => void): void;
 }
 

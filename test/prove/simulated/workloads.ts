@@ -1,4 +1,4 @@
-/** Workloads run on a simulated ring: real histories, in no time. */
+/** Runs the real workloads on the simulated store, to produce histories quickly. */
 
 import type { History } from '../../../tools/prove/history/history.ts';
 import { raceForClaims } from '../../../tools/prove/workload/claims.ts';
@@ -13,10 +13,10 @@ const REGIONS = ['us-east-1', 'us-west-2'];
 const CREATES = 60;
 const LIVES_MS = 3000;
 const ACCOUNTS_AT_ONCE = 3;
-/** Longer than what is late can be. */
+/** Longer than the maximum delay of any write. */
 const SETTLE_MS = 1000;
 
-/** Races and lives, and what stands when all of it has arrived. */
+/** Runs the race and mixed workloads, and reads the final state after replication. */
 export function runOnSimulatedRing({ seed, fault }: { seed: number; fault?: Fault }): Promise<History> {
   const clock = createVirtualClock();
   const random = createRandom(seed);

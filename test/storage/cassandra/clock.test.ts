@@ -1,14 +1,14 @@
-/** The clock of timestamps. */
+/** Tests the write timestamp generator. */
 
 import { expect, test } from '@jest/globals';
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
 
 const random = () => 0;
 
-test('it tells microseconds of the clock that it is made of', () =>
+test('converts the underlying clock to microseconds', () =>
   expect(createMicrosecondClock({ now: () => 1_700_000_000_000, random })()).toBe(1_700_000_000_000_000));
 
-test('within one millisecond, and after that clock was set back, each time is later than the one before', () => {
+test('increases within one millisecond and after the clock is set back', () => {
   let now = 1000;
   const clock = createMicrosecondClock({ now: () => now, random });
   expect([clock(), clock(), clock()]).toEqual([1_000_000, 1_000_001, 1_000_002]);
@@ -18,7 +18,7 @@ test('within one millisecond, and after that clock was set back, each time is la
   expect(clock()).toBe(2_000_000);
 });
 
-test("it is later than the timestamp that is written over, and does not take over another machine's wrong clock", () => {
+test("exceeds the overwritten timestamp without adopting another host's clock skew", () => {
   const clock = createMicrosecondClock({ now: () => 1000, random });
   const tenMinutesAhead = 601_000_000;
   expect(clock(tenMinutesAhead)).toBe(601_000_001);
@@ -26,7 +26,7 @@ test("it is later than the timestamp that is written over, and does not take ove
   expect(clock(5)).toBe(1_000_002);
 });
 
-test('two writers of one millisecond tell different times, also when they write over the same timestamp', () => {
+test('gives two writers in the same millisecond different timestamps', () => {
   const [one, other] = [0.25, 0.9999].map((chance) =>
     createMicrosecondClock({ now: () => 1000, random: () => chance }),
   );
@@ -34,7 +34,7 @@ test('two writers of one millisecond tell different times, also when they write 
   expect([one?.(601_000_000), other?.(601_000_000)]).toEqual([601_000_251, 601_001_000]);
 });
 
-test('chance never takes a time back', () => {
+test('never decreases because of jitter', () => {
   const chances = [0.9, 0.1, 0.95, 0];
   const clock = createMicrosecondClock({ now: () => 1000, random: () => chances.shift() ?? 0 });
   expect([clock(), clock(), clock(), clock()]).toEqual([1_000_900, 1_000_901, 1_000_950, 1_000_951]);

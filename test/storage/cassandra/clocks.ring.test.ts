@@ -1,4 +1,4 @@
-/** Writers whose clocks are wrong: what is written later wins, and death wins over everything. */
+/** Tests on real Cassandra that, despite clock skew, later writes win and revocation is permanent. */
 
 import { beforeEach, expect, test } from '@jest/globals';
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
@@ -16,10 +16,10 @@ import { useSharedRing } from './shared-ring.ts';
 
 const TEN_MINUTES_MS = 600_000;
 
-describeRing('writers whose clocks are wrong', () => {
+describeRing('writers with clock skew', () => {
   const ring = useSharedRing();
 
-  /** A writer whose clock is ten minutes ahead; one whose clock is right, or was corrected; one whose clock is ten minutes behind. */
+  /** Stores whose clocks are ten minutes ahead, correct, and ten minutes behind. */
   let fast: AccountStore;
   let right: AccountStore;
   let slow: AccountStore;
@@ -35,7 +35,7 @@ describeRing('writers whose clocks are wrong', () => {
     await right.createAccount(account, { replacesUid: undefined, events: [] });
   });
 
-  /** A store whose timestamps are off by so much. */
+  /** Creates a store whose write timestamps are offset by `ms`. */
   function storeOff(ms: number): AccountStore {
     const timestamp = createMicrosecondClock({ now: () => Date.now() + ms });
     return storeOver(ring, { client: { ...ring.client, timestamp } }).store;
@@ -46,7 +46,7 @@ describeRing('writers whose clocks are wrong', () => {
   const found = async (storedId = session.storedId) => (await right.sessionWithAccount(storedId, REQUESTER))?.token;
   const die = { deadAt: BIRTH + 5 };
 
-  test('a session that a fast clock bore is killed by a slow one, and no later touch of the fast one revives it', async () => {
+  test('a slow clock revokes a session from a fast clock, and later touches do not restore it', async () => {
     await bear(fast);
     await slow.killSession(session.storedId, die);
     await fast.killSession(session.storedId, { deadAt: BIRTH + 6 });
@@ -55,14 +55,14 @@ describeRing('writers whose clocks are wrong', () => {
     expect(await found()).toMatchObject({ ...die, lastAccessAt: BIRTH });
   });
 
-  test('a session whose death arrives before its birth is born dead', async () => {
+  test('a session stays revoked if the revocation arrives before the insert', async () => {
     await slow.killSession(session.storedId, die);
     expect(await found()).toBeUndefined();
     await bear(fast);
     expect(await found()).toMatchObject(die);
   });
 
-  test('a touch that was under way while the session died changes nothing about that', async () => {
+  test('a concurrent touch does not undo a revocation', async () => {
     await bear(right);
     const { client, take } = recordingClient(ring.client);
     const touching: typeof client = {
@@ -79,7 +79,7 @@ describeRing('writers whose clocks are wrong', () => {
     expect(await found()).toMatchObject({ ...die, ...use });
   });
 
-  test('after a touch by a fast clock that was then corrected, the next touch wins', async () => {
+  test('a later touch overwrites one from a fast clock', async () => {
     await bear(right);
     await fast.touchSession(session.storedId, { lastAccessAt: BIRTH + 1, userAgent: 'fast' });
     await right.touchSession(session.storedId, { lastAccessAt: BIRTH + 2, userAgent: 'right' });
@@ -88,7 +88,7 @@ describeRing('writers whose clocks are wrong', () => {
     expect(await found()).toMatchObject({ lastAccessAt: BIRTH + 3, userAgent: 'slow' });
   });
 
-  test('after a fast clock registered, changed and moved a device, the changes of a right one win', async () => {
+  test('later device updates overwrite those from a fast clock', async () => {
     const second = sessionOf(2, account);
     for (const born of [session, second]) await bear(fast, born);
     const device = deviceOf(1, session);
@@ -106,7 +106,7 @@ describeRing('writers whose clocks are wrong', () => {
     expect(await right.registerDevice(deviceOf(2, second))).toEqual({ outcome: 'registered' });
   });
 
-  test('a device that a fast clock registered is destroyed by a slow one', async () => {
+  test('a slow clock destroys a device registered by a fast clock', async () => {
     await bear(fast);
     const device = deviceOf(1, session);
     await fast.registerDevice(device);
@@ -116,9 +116,9 @@ describeRing('writers whose clocks are wrong', () => {
   });
 
   test.each([
-    ['its own time of birth', BIRTH],
-    ['a time of birth that is ahead as well', BIRTH + TEN_MINUTES_MS],
-  ])('after a token by a fast clock, with %s, one by a right clock is the newest', async (_what, createdAt) => {
+    ['a correct createdAt', BIRTH],
+    ['a skewed createdAt', BIRTH + TEN_MINUTES_MS],
+  ])('a later token replaces one from a fast clock with %s', async (_what, createdAt) => {
     const first = tokenOf('accountResetToken', 1, account, { createdAt });
     const second = tokenOf('accountResetToken', 2, account, { createdAt: BIRTH + 1 });
     await fast.createOneTimeToken(first, account);
@@ -134,13 +134,13 @@ describeRing('writers whose clocks are wrong', () => {
     return Number(row?.['left']);
   };
 
-  test('a touch and a registration at once cover nothing of each other, and the session lives as long as its device', async () => {
+  test('a concurrent touch and registration both apply, and the session keeps its full TTL', async () => {
     await bear(right);
     const device = deviceOf(1, session);
     const { client } = recordingClient(ring.client);
     const registering: typeof client = {
       ...client,
-      // A touch comes in between the reading and the writing of the registration.
+      // Inject a touch between the registration's read and write.
       write: async (cql, parameters) => {
         if (cql === STATEMENTS.writeDevice) {
           await right.touchSession(session.storedId, { lastAccessAt: BIRTH + 9, userAgent: 'in between' });
@@ -154,7 +154,7 @@ describeRing('writers whose clocks are wrong', () => {
     expect(seconds).toBeGreaterThan(SESSION_SECONDS - 60);
   });
 
-  test('a touch covers no change of the device that arrives meanwhile, though another is of a clock that is ahead', async () => {
+  test('a touch does not overwrite a concurrent device update, even if another column has a future timestamp', async () => {
     await bear(right);
     const device = deviceOf(1, session);
     const { uid, id, sessionStoredId } = device;
@@ -176,7 +176,7 @@ describeRing('writers whose clocks are wrong', () => {
     expect(listed?.device).toEqual({ ...device, name: 'renamed', type: 'mobile' });
   });
 
-  /** As if session and device had not been used for long, nor the device's name changed. */
+  /** Rewrites the session and device with a short TTL, as if they had been unused for a long time. */
   async function letEndSoon(device: DeviceRecord): Promise<void> {
     const { client } = ring;
     const values = sessionValues({ ...session, normalizedEmail: account.normalizedEmail });
@@ -188,7 +188,7 @@ describeRing('writers whose clocks are wrong', () => {
       await client.write(STATEMENTS.writeDevice, { ...deviceValues(part), ...soon() });
   }
 
-  test('a touch lets session, device and what binds them live on together; death is kept longer than all', async () => {
+  test('a touch renews the TTLs of session and device, and revocation markers outlive both', async () => {
     await bear(right);
     const device = deviceOf(1, session);
     await right.registerDevice(device);

@@ -1,4 +1,4 @@
-/** A client of cassandra-driver that is closed. */
+/** Tests that closing the driver client closes all its sockets. */
 
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
@@ -13,7 +13,7 @@ const collectGarbage = () => {
   runInNewContext('gc')();
 };
 
-test('ends a connection that was never ready, also when much was forgotten meanwhile', async () => {
+test('closes a connection that never became ready, even after garbage collection', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { client, close } = closableClient(cassandra, {

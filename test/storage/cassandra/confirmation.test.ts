@@ -1,4 +1,4 @@
-/** Confirming refusals: at which level, within which bounds, and what fences change. */
+/** Tests the consistency levels and limits of confirmation reads, with and without fences. */
 
 import { describe, expect, test } from '@jest/globals';
 import { createConfirmations } from '../../../app/storage/cassandra/confirmation.ts';
@@ -46,21 +46,21 @@ const unreachable = async (level: ReadOptions['confirmed']): Promise<readonly Ro
   throw new StoreUnavailable('too few ring nodes of all regions answer');
 };
 
-describe('while the other region serves', () => {
-  test('a row is read from every region, and a claim after every conditional write', async () => {
+describe('with another active region', () => {
+  test('reads rows at EACH_QUORUM and claims at SERIAL', async () => {
     const { rows, claims, levels } = make();
     expect([await rows(), await claims()]).toEqual([[{ uid: 'a' }], [{ uid: 'a' }]]);
     expect(levels).toEqual(['each-quorum', 'serial']);
   });
 
-  test('what it cannot be asked is unavailable: the answer of this region alone is not given', async () => {
+  test('throws StoreUnavailable instead of using local data when that region is unreachable', async () => {
     const { rows, claims, levels } = make({ answer: unreachable });
     await expect(rows()).rejects.toThrow(StoreUnavailable);
     await expect(claims()).rejects.toThrow(StoreUnavailable);
     expect(levels).toEqual(['each-quorum', 'serial']);
   });
 
-  test('a ring whose data centres are not known yet confirms as if there were others', async () => {
+  test('assumes that other regions exist while the data centers are unknown', async () => {
     const { rows, levels } = make({ dataCentres: [], answer: unreachable });
     await expect(rows()).rejects.toThrow(StoreUnavailable);
     expect(levels).toEqual(['each-quorum']);
@@ -71,13 +71,13 @@ describe('when every other region is fenced, or there is none', () => {
   test.each([
     ['the other is fenced', { fenced: ['us-west-2'] }],
     ['there is no other', { dataCentres: ['us-east-1'] }],
-  ])('%s: the rows of this region are final, and no other is asked', async (_case, options) => {
+  ])('%s: reads rows only locally', async (_case, options) => {
     const { rows, levels } = make({ ...options, answer: unreachable });
     expect(await rows()).toEqual([{ uid: 'of this region' }]);
     expect(levels).toEqual(['in-region']);
   });
 
-  test('a claim is still asked for with the witness, and taken from this region where no majority is left', async () => {
+  test('tries SERIAL for claims, and falls back to a local read without a quorum', async () => {
     const withWitness = make({ fenced: ['us-west-2'] });
     await withWitness.claims();
     expect(withWitness.levels).toEqual(['serial']);
@@ -86,7 +86,7 @@ describe('when every other region is fenced, or there is none', () => {
     expect(without.levels).toEqual(['serial', 'in-region']);
   });
 
-  test('with a witness a claim that nobody could confirm is not taken from this region', async () => {
+  test('does not fall back to a local claim if there is a witness', async () => {
     const dataCentresOf = (keyspace: string) =>
       keyspace === 'picl' ? ['us-east-1', 'us-west-2'] : ['us-east-1', 'us-west-2', 'us-east-2'];
     const { claims, rows, levels } = make({ dataCentresOf, fenced: ['us-west-2'], answer: unreachable });
@@ -95,12 +95,12 @@ describe('when every other region is fenced, or there is none', () => {
     expect(levels).toEqual(['serial', 'in-region']);
   });
 
-  test('no client is refused for having asked often: nothing but this region is asked', async () => {
+  test('does not rate-limit local reads', async () => {
     const { rows, claims } = make({ fenced: ['us-west-2'], answer: unreachable, perAddressMax: 1 });
     for (let time = 0; time < 5; time += 1) expect([await rows(), await claims()]).toHaveLength(2);
   });
 
-  test('of two others one that is not fenced is still asked', async () => {
+  test('still confirms if one of two other regions is not fenced', async () => {
     const { rows, levels } = make({ dataCentres: ['us-east-1', 'us-west-2', 'eu-west-1'], fenced: ['us-west-2'] });
     await rows();
     expect(levels).toEqual(['each-quorum']);
@@ -108,15 +108,15 @@ describe('when every other region is fenced, or there is none', () => {
 });
 
 describe('bounds', () => {
-  test('an address that has spent its minute is refused with the reason, others are not, and it gets one back in time', async () => {
+  test('rate-limits each client address separately, and refills over time', async () => {
     const { rows, claims, clock } = make({ perAddressMax: 6 });
     for (let time = 0; time < 3; time += 1) await Promise.all([rows(), claims()]);
     const refusal = await rows().catch((error: unknown) => error);
     expect(refusal).toBeInstanceOf(StoreUnavailable);
     expect(describeRingFault(refusal)).toEqual({
       kind: 'busy',
-      what: '6 confirmations a minute for one client address are spent',
-      remedy: 'it passes; a client that goes on is guessing tokens, or stands for many behind one address',
+      what: 'the limit of 6 confirmations per minute for one client address is reached',
+      remedy: 'this is temporary; if it persists, a client is guessing tokens or many clients share one IP address',
     });
     await expect(claims()).rejects.toThrow(StoreUnavailable);
     await rows({ clientAddress: '192.0.2.2' });
@@ -127,7 +127,7 @@ describe('bounds', () => {
     await expect(rows()).rejects.toThrow(StoreUnavailable);
   });
 
-  test('an address that asked nothing for an hour has no more than a minute of its share', async () => {
+  test("caps an idle address's burst at one minute's allowance", async () => {
     const { rows, clock } = make({ perAddressMax: 3 });
     await rows();
     clock.now += 3_600_000;
@@ -135,7 +135,7 @@ describe('bounds', () => {
     await expect(rows()).rejects.toThrow(StoreUnavailable);
   });
 
-  test('a clock that is set back gives nothing away and takes nothing', async () => {
+  test('keeps the allowance when the clock is set back', async () => {
     const { rows, clock } = make({ perAddressMax: 2 });
     await rows();
     clock.now -= 3_600_000;
@@ -143,7 +143,7 @@ describe('bounds', () => {
     await expect(rows()).rejects.toThrow(StoreUnavailable);
   });
 
-  test('of more than are allowed at once those beyond are refused, and later ones are not', async () => {
+  test('rejects reads beyond the in-flight limit, and recovers', async () => {
     const { promise, resolve } = Promise.withResolvers<readonly Row[]>();
     const { rows, levels } = make({ inFlightMax: 4, answer: () => promise });
     const asked = Array.from({ length: 6 }, (_, index) => rows({ clientAddress: `192.0.2.${index}` }));
@@ -154,7 +154,7 @@ describe('bounds', () => {
     expect(levels).toHaveLength(5);
   });
 
-  test('ten thousand addresses are remembered, and then the one that asked longest ago is forgotten', async () => {
+  test('tracks 10,000 addresses and evicts the least recently used', async () => {
     const { rows } = make({ perAddressMax: 1 });
     await rows({ clientAddress: 'first' });
     await rows({ clientAddress: 'second' });

@@ -1,4 +1,4 @@
-/** Conditional writes whose outcome the ring does not tell, against a ring that fails by script. */
+/** Tests how LWTs with unknown outcomes are resolved, using a client with scripted failures. */
 
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -18,12 +18,12 @@ type Attempt =
 interface Step {
   readonly attempt: Attempt;
   readonly readFails: boolean;
-  /** Another writer changes the row before. */
+  /** Whether another writer changes the row first. */
   readonly overtaken: boolean;
   readonly tookMs: number;
 }
 
-/** A row that counts its changes and names who made the last. What is asked beyond the script is answered. */
+/** Simulates one row with a version and its last writer. Requests after the end of the script succeed. */
 function scriptedRing(script: readonly Step[]) {
   const row = { version: SEEN, by: 'whoever' };
   const late: { at: number }[] = [];
@@ -128,8 +128,8 @@ const scripts = fc.array(
   { maxLength: 12 },
 );
 
-describe('whatever the ring loses, delays and lets others overtake', () => {
-  test('a change that is called done has happened', async () => {
+describe('with arbitrary losses, delays and concurrent writers', () => {
+  test('a write reported as done was applied', async () => {
     await fc.assert(
       fc.asyncProperty(scripts, async (script) => {
         const { ended, happened } = await decideOver(script);
@@ -139,7 +139,7 @@ describe('whatever the ring loses, delays and lets others overtake', () => {
     );
   });
 
-  test('a change that is called not done has not happened, and does not happen later', async () => {
+  test('a write reported as not done is never applied', async () => {
     await fc.assert(
       fc.asyncProperty(scripts, async (script) => {
         const { ended, happened, endLate } = await decideOver(script);
@@ -151,30 +151,30 @@ describe('whatever the ring loses, delays and lets others overtake', () => {
     );
   });
 
-  test('an end comes soon after the deadline', async () => {
+  test('returns soon after the deadline', async () => {
     await fc.assert(
       fc.asyncProperty(scripts, async (script) => {
         const { happened } = await decideOver(script);
-        // A read and an attempt that were begun before it, each as long as the script lets them take, and a pause.
+        // Allows for one in-flight read, one attempt and one backoff, each at its maximum.
         expect(happened.now).toBeLessThan(DEADLINE + 2 * 300 + 60);
       }),
     );
   });
 });
 
-test('a change that is answered is neither read back nor tried again', async () => {
+test('neither reads back nor retries after a response', async () => {
   const done = await decideOver([step({ kind: 'answered' })]);
   expect([done.ended, done.happened.asked]).toEqual([{ outcome: 'done' }, 1]);
   const moved = await decideOver([step({ kind: 'answered' }, { overtaken: true })]);
   expect([moved.ended, moved.happened.asked]).toEqual([{ outcome: 'moved', row: { version: SEEN + 1 } }, 1]);
 });
 
-test('what was lost after it happened is found by reading back', async () => {
+test('detects an applied write whose response was lost', async () => {
   const { ended, happened } = await decideOver([step({ kind: 'applied-and-lost' })]);
   expect([ended, happened.asked]).toEqual([{ outcome: 'done' }, 2]);
 });
 
-test('what another region must learn of is written once more, for as long as it takes, before it is told as done', async () => {
+test('retries the `again` statement until it succeeds before reporting done', async () => {
   const silent = new StoreUnavailable('timed out', { outcomeUnknown: true });
   const answers = [silent, silent, { applied: true }] as const;
   const asked: string[] = [];
@@ -192,22 +192,22 @@ test('what another region must learn of is written once more, for as long as it 
   expect([await decided, asked]).toEqual([{ outcome: 'done' }, ['change', 'again', 'again']]);
 });
 
-test('what was lost before it happened is done by trying again', async () => {
+test('retries a write that was lost before it was applied', async () => {
   const { ended, happened } = await decideOver([step({ kind: 'lost' })]);
   expect([ended, happened.asked]).toEqual([{ outcome: 'done' }, 3]);
 });
 
-test('an attempt that comes through only when it is tried again is known for what it is', async () => {
+test('recognizes an earlier attempt that is applied during the retry', async () => {
   const { ended } = await decideOver([step({ kind: 'late', after: 2 })]);
   expect(ended).toEqual({ outcome: 'done' });
 });
 
-test('what another came before, while nothing was known, is not done, and the row comes along', async () => {
+test('returns moved with the current row if another writer won during a timeout', async () => {
   const { ended } = await decideOver([step({ kind: 'lost' }), step({ kind: 'answered' }, { overtaken: true })]);
   expect(ended).toEqual({ outcome: 'moved', row: { version: SEEN + 1, by: 'another' } });
 });
 
-test('what later changes hide stays unknown, and is not tried again', async () => {
+test('reports an unknown outcome, without retrying, if later writes hide it', async () => {
   const overtaken = step({ kind: 'answered' }, { overtaken: true, readFails: true });
   const { ended, happened } = await decideOver([
     step({ kind: 'lost' }),
@@ -218,7 +218,7 @@ test('what later changes hide stays unknown, and is not tried again', async () =
   expect(happened.asked).toBe(3);
 });
 
-test('a change whose time is over is not tried', async () => {
+test('makes no attempt after the deadline', async () => {
   const ring = scriptedRing([]);
   const statement = { cql: 'none', values: {} };
   const decision = { scope: 'world', change: statement, readBack: statement, classify: judge } as const;
@@ -227,25 +227,25 @@ test('a change whose time is over is not tried', async () => {
   expect(ring.happened.asked).toBe(0);
 });
 
-test('a ring that refuses the first attempt is not asked again: nothing happened', async () => {
+test('does not retry if the first attempt definitely failed', async () => {
   const { ended, happened } = await decideOver([step({ kind: 'refused' })]);
   expect(ended).toMatchObject({ message: 'too few replicas', outcomeUnknown: false });
   expect(happened.asked).toBe(1);
 });
 
-test('a ring that refuses only after an attempt was lost leaves the outcome unknown', async () => {
+test('reports an unknown outcome if Cassandra becomes unavailable after a lost attempt', async () => {
   const failing = step({ kind: 'refused' }, { readFails: true, tookMs: 100 });
   const { ended } = await decideOver([step({ kind: 'lost' }), ...Array.from({ length: 20 }, () => failing)]);
   expect(ended).toMatchObject({ message: 'timed out', outcomeUnknown: true });
 });
 
-test('it reads back at the level at which it decides', async () => {
+test("reads back at the write's serial consistency level", async () => {
   const world = await decideOver([step({ kind: 'lost' })], 'world');
   const region = await decideOver([step({ kind: 'lost' })], 'region');
   expect([...world.happened.levels, ...region.happened.levels]).toEqual(['serial', 'local-serial']);
 });
 
-test('a mistake of ours is thrown as it is', async () => {
+test('rethrows programming errors unchanged', async () => {
   const client = {
     decide: () => Promise.reject(new TypeError('parameter 1 must not be null')),
     read: async () => [],

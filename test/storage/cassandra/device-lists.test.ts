@@ -1,4 +1,4 @@
-/** Lists of devices leave the ring to others: together they read so many sessions at once, however long they are. */
+/** Tests the concurrency limits on the session reads behind device lists. */
 
 import { beforeEach, expect, test } from '@jest/globals';
 import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
@@ -12,11 +12,11 @@ import { simulatedRing } from './simulated-ring.ts';
 const DEVICES = 40;
 const AT_ONCE = 64;
 const LISTS_OF_ONE = 16;
-/** Enough to fill all places in which sessions wait. */
+/** Enough accounts to overflow the read queue. */
 const accounts = Array.from({ length: 5 }, (_, number) => accountOf(number));
 const [account = accountOf(0), other = accountOf(1)] = accounts;
 
-/** Reads of sessions wait until they are let go. */
+/** Blocks session reads until it is resolved. */
 let gate: PromiseWithResolvers<void>;
 let inFlight: { now: number; most: number };
 let reader: AccountReader;
@@ -44,14 +44,14 @@ beforeEach(async () => {
   reader = storeOver({ client: { ...ring, read } }).store;
 });
 
-/** So many lists at once of each owner. */
+/** Starts `count` concurrent lists for each account. */
 const startLists = (count: number, owners = [account]) =>
   Promise.allSettled(owners.flatMap((owner) => Array.from({ length: count }, () => reader.devicesOf(owner))));
 const lengths = (lists: Awaited<ReturnType<typeof startLists>>) =>
   lists.map((list) => (list.status === 'fulfilled' ? list.value.length : list.reason));
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
-test('lists that are asked for at once all come, with so many reads at once', async () => {
+test('completes concurrent lists within the read concurrency limit', async () => {
   const lists = startLists(LISTS_OF_ONE);
   await settled();
   gate.resolve();
@@ -59,7 +59,7 @@ test('lists that are asked for at once all come, with so many reads at once', as
   expect(inFlight).toEqual({ now: 0, most: AT_ONCE });
 });
 
-test('an account that asks for too many is refused, and another gets its own', async () => {
+test('rejects excess lists for one account without affecting another', async () => {
   const lists = startLists(LISTS_OF_ONE);
   await expect(reader.devicesOf(account)).rejects.toThrow(StoreUnavailable);
   const others = startLists(1, [other]);
@@ -69,7 +69,7 @@ test('an account that asks for too many is refused, and another gets its own', a
   expect(lengths(await startLists(1))).toEqual([DEVICES]);
 });
 
-test('when too many of all accounts wait a further list is refused, and afterwards none is', async () => {
+test('rejects lists while the shared queue is full, and recovers', async () => {
   const lists = startLists(LISTS_OF_ONE, accounts);
   await settled();
   gate.resolve();

@@ -1,4 +1,4 @@
-/** A device and its session live and die together, whichever write is lost, and whoever else is at it. */
+/** Tests that a device and its session stay consistent after failed writes and races. */
 
 import { beforeEach, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -18,7 +18,7 @@ let device: DeviceRecord;
 let move: Parameters<AccountStore['updateDevice']>[0];
 beforeEach(begin);
 
-/** An account with a device on the first of two sessions, which is to move to the second. */
+/** Creates an account with two sessions and a device on the first, and prepares a move to the second. */
 async function begin(): Promise<void> {
   freshRecords();
   client = simulatedRing();
@@ -35,13 +35,13 @@ async function begin(): Promise<void> {
 }
 
 const die = { deadAt: BIRTH + 1 };
-/** Of each session that lives, which device it says that it has. */
+/** Returns the `deviceId` of each live session. */
 const heldByLiving = async () => {
   const found = await Promise.all(sessions.map(({ storedId }) => store.sessionWithAccount(storedId, REQUESTER)));
   return found.flatMap((one) => (one?.token.deadAt === null ? [one.token.deviceId] : []));
 };
 
-/** A store of which one write, counted from 0, is refused. */
+/** Creates a store in which the write with the given zero-based index fails. */
 function storeRefusing(refused: number): AccountStore {
   let writes = 0;
   const write: RingClient['write'] = async (...asked) => {
@@ -52,24 +52,21 @@ function storeRefusing(refused: number): AccountStore {
   return storeOver({ client: { ...client, write } }).store;
 }
 
-test.each([0, 1])(
-  'a device whose end stopped at write %d is destroyed when asked again, with its session',
-  async (refused) => {
-    await expect(storeRefusing(refused).killDevice(device, die)).rejects.toThrow(StoreUnavailable);
-    await store.killDevice(device, die);
-    expect(await store.devicesOf(account)).toEqual([]);
-    expect(await heldByLiving()).toEqual([null]);
-  },
-);
+test.each([0, 1])('a retry destroys the device and its session after write %d failed', async (refused) => {
+  await expect(storeRefusing(refused).killDevice(device, die)).rejects.toThrow(StoreUnavailable);
+  await store.killDevice(device, die);
+  expect(await store.devicesOf(account)).toEqual([]);
+  expect(await heldByLiving()).toEqual([null]);
+});
 
-test.each([0, 1, 2])('a device whose move stopped at write %d moves when asked again', async (refused) => {
+test.each([0, 1, 2])('a retry completes a device move after write %d failed', async (refused) => {
   await expect(storeRefusing(refused).updateDevice(move)).rejects.toThrow(StoreUnavailable);
   expect(await store.devicesOf(account)).toHaveLength(1);
   expect(await store.updateDevice(move)).toEqual({ outcome: 'updated' });
   expect(await store.devicesOf(account)).toMatchObject([{ session: { storedId: move.sessionStoredId } }]);
 });
 
-/** Asks a store for two things at once, with the ring's answers in any order. */
+/** Runs store operations concurrently, with their statements interleaved by the scheduler. */
 async function race(
   scheduler: fc.Scheduler,
   ...asks: readonly ((racer: AccountStore) => Promise<unknown>)[]
@@ -87,7 +84,7 @@ async function race(
   return scheduler.waitFor(Promise.all(asks.map((ask) => ask(racer))));
 }
 
-test('of a device that is destroyed while it moves no session lives on, in whatever order the ring is asked', async () => {
+test('no live session keeps a device that is destroyed during a move, in any interleaving', async () => {
   await fc.assert(
     fc.asyncProperty(fc.scheduler(), async (scheduler) => {
       await begin();
@@ -104,7 +101,7 @@ test('of a device that is destroyed while it moves no session lives on, in whate
   );
 });
 
-test('a device that moves while its old session is signed out is in the list, or no session says that it has it', async () => {
+test('sessions and the device list agree after a move races with a sign-out', async () => {
   await fc.assert(
     fc.asyncProperty(fc.scheduler(), async (scheduler) => {
       await begin();

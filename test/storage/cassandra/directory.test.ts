@@ -1,4 +1,4 @@
-/** The directory from uid to e-mail: whatever writer died where, an account is found by its uid again. */
+/** Tests that the uid-to-email index recovers from writer crashes. */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { DEAD_SECONDS, PENDING_ENTRY_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
@@ -13,7 +13,7 @@ import { TABLES } from './store-statement.ts';
 
 const KEEP = { now: BIRTH, sessionIdleMs: 1000, deadRowsRetentionMs: 1000, eventsRetentionMs: 1000 };
 
-describe('the directory of accounts', () => {
+describe('the uid-to-email index', () => {
   const ring = memoryRing();
 
   let store: AccountStore;
@@ -24,7 +24,7 @@ describe('the directory of accounts', () => {
 
   const unverified = { replacesUid: undefined, events: [] };
 
-  /** Creates an account by a writer that dies as soon as the claim stands: what is left is an entry that ends by itself. */
+  /** Creates an account with a writer that crashes right after the LWT, which leaves a pending index entry. */
   async function createHalf(number: number): Promise<SealedAccountRecord> {
     const account = accountOf(number);
     let isDead = false;
@@ -47,7 +47,7 @@ describe('the directory of accounts', () => {
     return account;
   }
 
-  /** As if the day of the entry that ends by itself were over. */
+  /** Simulates the expiry of a pending entry. */
   async function forgetEntry({ uid }: SealedAccountRecord): Promise<void> {
     const [row] = await ring.client.read(STATEMENTS.readEntry, [uid]);
     const timestamp = ring.client.timestamp(Number(row?.['written_at']));
@@ -59,13 +59,13 @@ describe('the directory of accounts', () => {
     return row === undefined ? 'no entry' : row['seconds_left'];
   };
 
-  test('an account that is acknowledged has an entry that stays', async () => {
+  test('has a permanent entry for an acknowledged account', async () => {
     const account = accountOf(1);
     await store.createAccount(account, unverified);
     expect(await secondsLeft(account)).toBeNull();
   });
 
-  test('a creation that comes to nothing leaves no entry, or one that ends by itself', async () => {
+  test('has no entry, or only an expiring one, after a failed create', async () => {
     const holder = accountOf(1, { verified: true });
     await store.createAccount(holder, unverified);
     const late = accountOf(2, { normalizedEmail: holder.normalizedEmail });
@@ -85,7 +85,7 @@ describe('the directory of accounts', () => {
     expect(await store.accountByEmail(dead.normalizedEmail, REQUESTER)).toBeUndefined();
   });
 
-  test('an account whose writer died is there, and an entry that would end is made to stay when it is found by its e-mail', async () => {
+  test('makes a pending entry permanent when the account is read by email', async () => {
     const account = await createHalf(1);
     expect(await secondsLeft(account)).toBeLessThanOrEqual(PENDING_ENTRY_SECONDS);
     expect(await store.accountByUid(account.uid, REQUESTER)).toMatchObject({ uid: account.uid });
@@ -93,7 +93,7 @@ describe('the directory of accounts', () => {
     expect(await secondsLeft(account)).toBeNull();
   });
 
-  test('an entry that is missing is written anew when the account is found by its e-mail', async () => {
+  test('restores a missing entry when the account is read by email', async () => {
     const account = await createHalf(1);
     await forgetEntry(account);
     expect(await store.accountByUid(account.uid, REQUESTER)).toBeUndefined();
@@ -102,12 +102,12 @@ describe('the directory of accounts', () => {
     expect(await secondsLeft(account)).toBeNull();
   });
 
-  test('the janitor writes the entries that are missing or would end, of accounts that nobody asks for', async () => {
+  test('is repaired by the janitor for accounts that are never read', async () => {
     const missing = await createHalf(1);
     const ending = await createHalf(2);
     await forgetEntry(missing);
     const rounds: number[] = [];
-    // Its walk covers all claims of the ring, those of other tests too.
+    // The scan also covers the accounts of other tests.
     const isDone = async () => (await secondsLeft(missing)) === null && (await secondsLeft(ending)) === null;
     while (rounds.length < 1000 && !(await isDone())) rounds.push(await store.prune({ ...KEEP, rowsMax: 50 }));
     expect(await secondsLeft(missing)).toBeNull();
@@ -116,7 +116,7 @@ describe('the directory of accounts', () => {
     expect(rounds.reduce((sum, written) => sum + written)).toBeGreaterThanOrEqual(2);
   });
 
-  test('the entry of an account that was deleted or replaced has no address, and stays for as long as its tokens may be about', async () => {
+  test('keeps an entry without the email for a deleted or replaced account, for the lifetime of its tokens', async () => {
     const deleted = accountOf(1);
     await store.createAccount(deleted, unverified);
     await store.deleteAccount(deleted, { deadAt: BIRTH, onlyUnverified: false, events: [] });
@@ -131,7 +131,7 @@ describe('the directory of accounts', () => {
     }
   });
 
-  test('a deleted account leaves nothing of it but uid, generation and how it ended, and these without expiry', async () => {
+  test('a deleted account keeps only its key, uid, generation and deletion details, without a TTL', async () => {
     const account = accountOf(1, { lockedAt: BIRTH, sealedUnlockCode: 'a.01' });
     await store.createAccount(account, unverified);
     await store.deleteAccount(account, { deadAt: BIRTH + 7, onlyUnverified: false, events: [] });

@@ -1,4 +1,4 @@
-/** What errors of the driver, of TLS and of sockets are told as: what is wrong, and what to do. */
+/** Tests the diagnosis and suggested fix for driver, TLS and socket errors. */
 
 import { expect, test } from '@jest/globals';
 import cassandra from 'cassandra-driver';
@@ -28,15 +28,15 @@ const withCode = (code: string, members: object = {}) => Object.assign(new Error
 const response = (code: number, members: object = {}) =>
   Object.assign(new errors.ResponseError(code, 'told by the ring'), members);
 
-test('a ring that is half up names how many are needed, and which answer', () => {
+test('reports the required replicas and node states when there is no local quorum', () => {
   expect(faultOf(response(0x1000, { consistencies: 6, required: 2, alive: 1 }))).toEqual({
     kind: 'half-up',
-    what: 'too few ring nodes of us-east-1 are up (2 needed, 1 alive); seen from here: 10.0.0.1 up, 10.0.0.2 down (connect ECONNREFUSED 10.0.0.2:9042), 10.0.0.3 down',
-    remedy: 'start those that are down; cassandra-node status says on each what it lacks',
+    what: 'too few Cassandra nodes are up in us-east-1 (2 needed, 1 alive); node states: 10.0.0.1 up, 10.0.0.2 down (connect ECONNREFUSED 10.0.0.2:9042), 10.0.0.3 down',
+    remedy: 'start the nodes that are down; run cassandra-node status on each to find the cause',
   });
 });
 
-test('a region that is cut off is told as that, with the way out when it is lost', () => {
+test('reports an unreachable region and suggests a fence', () => {
   const fault = faultOf(response(0x1000, { consistencies: 7, required: 2, alive: 0 }));
   expect(fault).toMatchObject({ kind: 'other-region', what: expect.stringContaining('told by the ring') });
   expect(fault?.remedy).toContain('picl-idp region fence REGION');
@@ -44,23 +44,23 @@ test('a region that is cut off is told as that, with the way out when it is lost
 
 test.each([
   [
-    'a data centre that the ring does not have',
+    'an unknown data center',
     new errors.ArgumentError(
       "localDataCenter was configured as 'us-east-1', but only found hosts in data centers: [eu-west-1, eu-west-2]",
     ),
     {
       kind: 'data-centre',
-      what: 'the ring has no data centre us-east-1, only eu-west-1, eu-west-2',
-      remedy: "set CASSANDRA_DATA_CENTRE to this region's",
+      what: 'the cluster has no data center us-east-1, only eu-west-1, eu-west-2',
+      remedy: "set CASSANDRA_DATA_CENTRE to this region's data center",
     },
   ],
   [
-    'another authority',
+    'an untrusted CA',
     withCode('SELF_SIGNED_CERT_IN_CHAIN'),
     {
       kind: 'authority',
-      what: 'the authority in secretsmanager:picl-idp/prod/ring-role/webhead did not sign the certificate of ring node 10.0.0.1 (SELF_SIGNED_CERT_IN_CHAIN)',
-      remedy: 'authorityPem of that secret must be the certificate of the secret ring-authority/clients',
+      what: 'the CA in secretsmanager:picl-idp/prod/ring-role/webhead did not sign the certificate of Cassandra node 10.0.0.1 (SELF_SIGNED_CERT_IN_CHAIN)',
+      remedy: 'authorityPem in that secret must be the certificate from the secret ring-authority/clients',
     },
   ],
   [
@@ -68,8 +68,8 @@ test.each([
     withCode('CERT_HAS_EXPIRED'),
     {
       kind: 'certificate',
-      what: 'the certificate of ring node 10.0.0.1 is not valid now (CERT_HAS_EXPIRED)',
-      remedy: 'renew it, or the authority that signed it, and look at the clocks of both machines',
+      what: 'the certificate of Cassandra node 10.0.0.1 has expired or is not yet valid (CERT_HAS_EXPIRED)',
+      remedy: 'renew the certificate or its CA, and check the clocks of both hosts',
     },
   ],
   [
@@ -77,17 +77,17 @@ test.each([
     withCode('ERR_SSL_WRONG_VERSION_NUMBER'),
     {
       kind: 'certificate',
-      what: 'TLS fails with 10.0.0.1 (ERR_SSL_WRONG_VERSION_NUMBER)',
-      remedy: 'CASSANDRA_PORT must be where ring nodes listen for CQL over TLS',
+      what: 'the TLS connection to 10.0.0.1 failed (ERR_SSL_WRONG_VERSION_NUMBER)',
+      remedy: 'set CASSANDRA_PORT to the port for CQL over TLS',
     },
   ],
   [
-    "a balancer's address",
+    "a load balancer's address",
     withCode('ERR_TLS_CERT_ALTNAME_INVALID', { cert: { subjectaltname: 'IP Address:10.0.0.9' } }),
     {
       kind: 'address',
-      what: 'who answers at 10.0.0.1 is the ring node of 10.0.0.9',
-      remedy: "name ring nodes' own addresses in CASSANDRA_CONTACT_POINTS, not a balancer's",
+      what: 'the Cassandra node reached at 10.0.0.1 has the address 10.0.0.9',
+      remedy: "list the nodes' own addresses in CASSANDRA_CONTACT_POINTS, not a load balancer",
     },
   ],
   [
@@ -95,56 +95,57 @@ test.each([
     new errors.AuthenticationError('Provided username webhead and/or password are incorrect'),
     {
       kind: 'login',
-      what: 'the ring refuses the login in secretsmanager:picl-idp/prod/ring-role/webhead: Provided username webhead and/or password are incorrect',
-      remedy: 'picl-idp cluster init gives the role the password of that secret, and services get in by themselves',
+      what: 'Cassandra rejected the credentials in secretsmanager:picl-idp/prod/ring-role/webhead: Provided username webhead and/or password are incorrect',
+      remedy:
+        "run picl-idp cluster init to set the role's password from that secret; services then reconnect automatically",
     },
   ],
   [
-    'logins that cannot be read',
+    'a missing quorum for authentication',
     new errors.AuthenticationError('Unable to perform authentication: Cannot achieve consistency level LOCAL_QUORUM'),
     {
       kind: 'half-up',
-      what: 'the ring cannot check logins: Unable to perform authentication: Cannot achieve consistency level LOCAL_QUORUM; seen from here: 10.0.0.1 up, 10.0.0.2 down (connect ECONNREFUSED 10.0.0.2:9042), 10.0.0.3 down',
-      remedy: 'start the ring nodes that are down; picl-idp cluster init gives each data centre its copy of the logins',
+      what: 'Cassandra cannot verify credentials: Unable to perform authentication: Cannot achieve consistency level LOCAL_QUORUM; node states: 10.0.0.1 up, 10.0.0.2 down (connect ECONNREFUSED 10.0.0.2:9042), 10.0.0.3 down',
+      remedy: 'start the nodes that are down; picl-idp cluster init replicates the credentials to each data center',
     },
   ],
-])('%s is told although other ring nodes fail otherwise', (_name, reason, fault) => {
+])("reports %s in preference to another node's connection error", (_name, reason, fault) => {
   expect(faultOf(noNode({ '10.0.0.2:9042': refusedConnection, '10.0.0.1:9042': reason }))).toEqual(fault);
 });
 
-test('rights that cannot be read for want of ring nodes are not called missing', () => {
+test('does not report missing permissions when authorization lacks a quorum', () => {
   const message = 'Unable to perform authorization of permissions: Cannot achieve consistency level LOCAL_QUORUM';
   expect(faultOf(new errors.ResponseError(0x2100, message))).toMatchObject({
     kind: 'half-up',
-    what: expect.stringContaining(`the ring cannot check logins: ${message}; seen from here: 10.0.0.1 up`),
+    what: expect.stringContaining(`Cassandra cannot verify credentials: ${message}; node states: 10.0.0.1 up`),
   });
 });
 
-test('a password that was changed while the service runs is told from what later connections met', () => {
+test('detects a changed password from reconnection errors', () => {
   const reason = new errors.AuthenticationError('Provided username webhead and/or password are incorrect');
   expect(faultOf(noNode({}), [{ address: '10.0.0.1', isUp: false, reason }])?.kind).toBe('login');
 });
 
-test('a ring that is not there names each address with its reason', () => {
+test("lists each node's error when the cluster is unreachable", () => {
   expect(faultOf(noNode({ '10.0.0.3:9042': new Error('Connection timeout') }), NODES.slice(1))).toMatchObject({
     kind: 'unreachable',
-    what: 'no ring node of us-east-1 answers: 10.0.0.2 down (connect ECONNREFUSED 10.0.0.2:9042), 10.0.0.3 down (Connection timeout)',
+    what: 'no Cassandra node responds in us-east-1: 10.0.0.2 down (connect ECONNREFUSED 10.0.0.2:9042), 10.0.0.3 down (Connection timeout)',
   });
 });
 
-test('a schema that is refused keeps its own words and its remedy, also where they have colons', () => {
+test("preserves a schema error's problem and fix, even if they contain colons", () => {
   const refused = { what: "the ring's schema is behind: it lacks 0002-x", remedy: 'by CQL: restore it' };
   expect(faultOf(new SchemaRefused(refused))).toEqual({ kind: 'schema', ...refused });
 });
 
-test('a secret that cannot be read is a fault of the settings', () => {
+test('reports an unreadable secret', () => {
   expect(faultOf(new SecretUnavailable('secret file /x has mode 644, allowed: 600 or 400'))).toMatchObject({
     kind: 'secret',
     what: 'secret file /x has mode 644, allowed: 600 or 400',
   });
 });
 
-test('a ring that refuses writes for a full disk is told as that, though it calls the statement invalid', () => {
+test('reports a full disk, although Cassandra uses the error code Invalid', () => {
   const message =
     'Guardrail replica_disk_usage violated: Write request failed because disk usage exceeds failure threshold';
   const refused = new errors.ResponseError(0x2200, message);
@@ -152,18 +153,18 @@ test('a ring that refuses writes for a full disk is told as that, though it call
   expect(mayHaveHappened(refused, { isConditional: false })).toBe(false);
 });
 
-test('what only all replicas can answer leads nobody to fence a region', () => {
+test('does not suggest a fence for a failure at consistency ALL', () => {
   const fault = faultOf(response(0x1000, { consistencies: 5, required: 7, alive: 6 }));
   expect(fault).toMatchObject({ kind: 'other-region', remedy: expect.not.stringContaining('fence') });
 });
 
-test('what is no fault of the ring is none', () => {
+test('returns undefined for programming errors', () => {
   expect(
     [new TypeError('x'), response(0x2000), response(0x2200), 'x', undefined].map((error) => faultOf(error)),
   ).toEqual(Array(5).fill(undefined));
 });
 
-test('a fault is found in whatever was thrown for it, and strangers are told nothing of addresses', () => {
+test('finds the diagnosis through error causes, and keeps addresses out of the public reason', () => {
   const fault = { kind: 'unreachable', what: 'no ring node answers: 10.0.0.1 down', remedy: 'start it' } as const;
   const thrown = ringUnavailable(fault, { outcomeUnknown: true });
   expect(thrown).toMatchObject({
@@ -175,7 +176,7 @@ test('a fault is found in whatever was thrown for it, and strangers are told not
   expect([new StoreUnavailable('full'), new Error('x'), 'x'].map(describeRingFault)).toEqual(Array(3).fill(undefined));
 });
 
-test('a log is told why the first ring node was not available, and not the text that the driver makes of it', () => {
+test("logs the first node's error instead of the driver's combined message", () => {
   expect(causeOf(noNode({ '10.0.0.2:9042': refusedConnection }))).toBe(refusedConnection);
   const error = response(0x1100);
   expect([causeOf(error), causeOf(undefined)]).toEqual([error, undefined]);

@@ -1,4 +1,4 @@
-/** The feed of events over a simulated ring: writers that die, are refused or never learn what came of it, and clocks that are wrong. */
+/** Tests the event feed on simulated Cassandra, with writer crashes, unknown outcomes and clock skew. */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
@@ -14,17 +14,17 @@ import { simulatedRing } from './simulated-ring.ts';
 const HOUR_MS = 3_600_000;
 const TEN_MINUTES_MS = 600_000;
 const WITHHELD_MS = 15_000;
-/** Until then a step may still change a claim, from its begin: whoever decides may have stood still. */
+/** How long after its start a stalled operation may still change a claim. */
 const DECIDES_MS_MAX = 120_000;
 const UID = '0a'.repeat(16);
 const REGION = 'one';
 const ALL = 1_000_000;
 
-/** A ring whose claims a test changes by itself. */
+/** Creates a simulated cluster whose claims and clock the test controls. */
 function openWorld() {
   const world = {
     now: BIRTH,
-    /** No majority of claims answers. */
+    /** Whether the claims have lost their quorum. */
     isCut: false,
     claims: new Map<string, Row>(),
     claimsRead: 0,
@@ -37,13 +37,13 @@ function openWorld() {
     const claim = world.claims.get(String(Object.values(values)[0]));
     return claim === undefined ? [] : [claim];
   };
-  /** All that stands in the feed, pending or not. */
+  /** Returns all feed rows, including pending ones. */
   const rows = async (): Promise<readonly Row[]> => {
     const hours = await ring.read(STATEMENTS.eventHoursFrom, [REGION, 0, ALL]);
     const events = hours.map(({ hour }) => ring.read(STATEMENTS.eventsAfter, [REGION, hour, '', ALL]));
     return (await Promise.all(events)).flat();
   };
-  /** The feed of a dbwriter whose clock is off by so much. */
+  /** Creates the feed of a dbwriter whose clock is offset by `ms`. */
   const feedOff = (ms = 0): EventFeed => {
     const now = () => world.now + ms;
     const client = { ...ring, read, timestamp: createMicrosecondClock({ now }) };
@@ -74,7 +74,10 @@ const toldOf = (kind: AccountEvent['kind'], generation = 7): AccountEvent => ({
 });
 const kinds = async () => (await feed.after(undefined, 10)).map(({ kind }) => kind);
 
-/** Takes a step that is told when it ends as done; until then, or until its writer dies: `die` never returns. */
+/**
+ * Runs an operation that emits `event` if it returns `done`. Resolves when it finishes, or when it simulates a crash by
+ * calling `die`.
+ */
 function take(
   writer: EventFeed,
   { normalizedEmail, event }: { normalizedEmail: string; event: AccountEvent },
@@ -94,7 +97,7 @@ function take(
   });
 }
 
-/** Of a writer that dies when it has decided this. */
+/** Applies a change and then crashes the writer. */
 function dieAfter(event: AccountEvent, decide: () => void, writer = feed): Promise<void> {
   return take(writer, { ...account, event }, (die) => {
     decide();
@@ -102,20 +105,25 @@ function dieAfter(event: AccountEvent, decide: () => void, writer = feed): Promi
   });
 }
 
-describe('of a writer that died', () => {
+describe('after a writer crash', () => {
   test.each<[AccountEvent['kind'], string, Row, boolean]>([
-    ['delete', 'the account is dead', { state: 'dead', uid: UID }, true],
-    ['delete', 'another has the e-mail', live({ uid: '0b'.repeat(16) }), true],
-    ['delete', 'the account lives', live(), false],
+    ['delete', 'the account is deleted', { state: 'dead', uid: UID }, true],
+    ['delete', 'another account has the email', live({ uid: '0b'.repeat(16) }), true],
+    ['delete', 'the account is live', live(), false],
     ['verified', 'the account is verified', live({ verified: true }), true],
-    ['verified', 'the account is not', live(), false],
-    ['verified', 'another has the e-mail', live({ uid: '0b'.repeat(16), verified: true }), false],
+    ['verified', 'the account is unverified', live(), false],
+    ['verified', 'another account has the email', live({ uid: '0b'.repeat(16), verified: true }), false],
     ['reset', 'the password was set', live({ generation: 7, previous_generation: 5 }), true],
-    ['passwordChange', 'another was set over it', live({ generation: 9, previous_generation: 7 }), true],
-    ['passwordChange', 'others hide whether it was set', live({ generation: 9, previous_generation: 8 }), true],
-    ['passwordChange', 'another was set instead', live({ generation: 9, previous_generation: 5 }), false],
-    ['reset', 'none was set', live(), false],
-  ])('%s, when %s', async (kind, _when, claim, isTold) => {
+    ['passwordChange', 'a later change replaced it', live({ generation: 9, previous_generation: 7 }), true],
+    [
+      'passwordChange',
+      'later changes hide whether it was applied',
+      live({ generation: 9, previous_generation: 8 }),
+      true,
+    ],
+    ['passwordChange', 'a different change won', live({ generation: 9, previous_generation: 5 }), false],
+    ['reset', 'no password was set', live(), false],
+  ])('resolves a pending %s event when %s', async (kind, _when, claim, isTold) => {
     ring.claims.set(account.normalizedEmail, live());
     await dieAfter(toldOf(kind), () => ring.claims.set(account.normalizedEmail, claim));
     expect(await kinds()).toEqual([]);
@@ -128,7 +136,7 @@ describe('of a writer that died', () => {
     expect([ring.claimsRead, (await ring.rows()).length]).toEqual(isTold ? [1, 1] : [2, 0]);
   });
 
-  test('what has not happened holds back nothing, and is told should it happen late', async () => {
+  test('an unapplied change does not block the feed, and is delivered if it is applied late', async () => {
     ring.claims.set(account.normalizedEmail, live());
     await dieAfter(toldOf('delete'), () => undefined);
     await dieAfter(toldOf('verified'), () => undefined);
@@ -144,14 +152,14 @@ describe('of a writer that died', () => {
     expect(await ring.rows()).toHaveLength(2);
   });
 
-  test('nothing is asked about while its writer may still tell', async () => {
+  test('does not read the claim during the visibility delay', async () => {
     await dieAfter(toldOf('delete'), () => undefined);
     ring.now += WITHHELD_MS - 1;
     await kinds();
     expect(ring.claimsRead).toBe(0);
   });
 
-  test('what cannot be found out holds back what follows, until it can', async () => {
+  test('an unresolvable event blocks later ones until the claim is readable', async () => {
     await feed.prepare([toldOf('login')])();
     await dieAfter(toldOf('delete'), () => undefined);
     await feed.prepare([toldOf('verified')])();
@@ -164,7 +172,7 @@ describe('of a writer that died', () => {
     expect((await feed.after(first?.cursor, 10)).map(({ kind }) => kind)).toEqual(['delete', 'verified']);
   });
 
-  test('a page is not empty because all that would fill it did not happen', async () => {
+  test('fills a page past dropped events', async () => {
     ring.claims.set(account.normalizedEmail, live());
     for (let deaths = 0; deaths < 5; deaths += 1) await dieAfter(toldOf('delete'), () => undefined);
     await feed.prepare([toldOf('login')])();
@@ -172,7 +180,7 @@ describe('of a writer that died', () => {
     expect((await feed.after(undefined, 2)).map(({ kind }) => kind)).toEqual(['login']);
   });
 
-  test('what did not happen is gone though its clock was ahead of whoever found that out', async () => {
+  test("drops an unapplied event even if its writer's clock was ahead", async () => {
     ring.claims.set(account.normalizedEmail, live());
     await dieAfter(toldOf('delete'), () => undefined, ring.feedOff(TEN_MINUTES_MS));
     ring.now += DECIDES_MS_MAX;
@@ -181,12 +189,12 @@ describe('of a writer that died', () => {
   });
 });
 
-describe('of a writer that lives', () => {
+describe('without a crash', () => {
   const tell = (step: () => Promise<'done' | 'refused'>) =>
     feed.withEvents('done', { account, events: [toldOf('delete')] }, step);
   const unavailable = (outcomeUnknown: boolean) => new StoreUnavailable('cut', { outcomeUnknown });
 
-  test('what happened is told without a look at the claim, and what was refused leaves nothing', async () => {
+  test('delivers applied changes without reading the claim, and drops rejected ones', async () => {
     expect(await tell(async () => 'done')).toBe('done');
     expect(await tell(async () => 'refused')).toBe('refused');
     await expect(tell(() => Promise.reject(unavailable(false)))).rejects.toMatchObject({ outcomeUnknown: false });
@@ -195,7 +203,7 @@ describe('of a writer that lives', () => {
     expect([ring.claimsRead, (await ring.rows()).length]).toEqual([0, 1]);
   });
 
-  test('what it does not know is found out', async () => {
+  test('resolves an unknown outcome from the claim', async () => {
     await expect(tell(() => Promise.reject(unavailable(true)))).rejects.toMatchObject({ outcomeUnknown: true });
     ring.now += WITHHELD_MS;
     expect(await kinds()).toEqual(['delete']);
@@ -203,7 +211,7 @@ describe('of a writer that lives', () => {
   });
 });
 
-test('an event that is written again keeps its place, and is told once', async () => {
+test('a retried event keeps its cursor and is delivered once', async () => {
   const write = feed.prepare([toldOf('login')]);
   await write();
   ring.now += 1;
@@ -212,7 +220,7 @@ test('an event that is written again keeps its place, and is told once', async (
   expect(await kinds()).toEqual(['login']);
 });
 
-test('events of several writers are read in the order of their places, page by page and hour by hour', async () => {
+test('reads the events of several writers in cursor order, across pages and hours', async () => {
   const feeds = [ring.feedOff(-TEN_MINUTES_MS), feed, ring.feedOff(TEN_MINUTES_MS)];
   const times = [0, 1, HOUR_MS, HOUR_MS + 1, 30 * HOUR_MS].map((ms) => BIRTH + ms);
   for (const at of times) {
@@ -232,7 +240,7 @@ test('events of several writers are read in the order of their places, page by p
   expect(paged).toEqual(all);
 });
 
-/** How a writer goes on when its deletion was decided, or refused. */
+/** The ways in which a writer can continue after its LWT. */
 const ENDS = {
   answers: async (isDecided: boolean) => (isDecided ? 'done' : 'refused'),
   dies: (_isDecided: boolean, die: () => Promise<never>) => die(),
@@ -244,7 +252,7 @@ const deletions = fc.record({
   kind: fc.constant('deletion' as const),
   isDecided: fc.boolean(),
   end: fc.constantFrom('answers', 'dies', 'learns nothing') as fc.Arbitrary<keyof typeof ENDS>,
-  /** What others do between its begin and its decision. */
+  /** Number of other actions that run between its start and its LWT. */
   meanwhile: fc.nat(3),
   tookMs: fc.oneof(fc.nat(6000), fc.nat(DECIDES_MS_MAX)),
   clockOffMs: clocks,
@@ -259,12 +267,12 @@ const looks = fc.record({
 type Deletion = typeof deletions extends fc.Arbitrary<infer One> ? One : never;
 type Look = typeof looks extends fc.Arbitrary<infer One> ? One : never;
 
-/** Deletions, one within another, and a reader that looks in between. */
+/** Runs a script of overlapping deletions and feed reads. */
 async function play(script: readonly (Deletion | Look)[]) {
   const world = openWorld();
   const left = [...script];
   const happened: string[] = [];
-  /** Decided when a reader may have given them a later place: these alone may be told twice. */
+  /** Deletions applied after a reader may have requeued them. Only these may be delivered twice. */
   const late = new Set<unknown>();
   const told: string[] = [];
   let cursor: string | undefined;
@@ -307,7 +315,7 @@ async function play(script: readonly (Deletion | Look)[]) {
   return { happened, late, told, left: (await world.rows()).map(({ uid }) => uid) };
 }
 
-test('whatever fails, and whatever the clocks say, a reader is told of each deletion, once unless it came late, and of no other', async () => {
+test('delivers exactly the applied deletions under any failures and skew, duplicating only late ones', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(fc.oneof(deletions, looks), { maxLength: 30 }), async (script) => {
       const { happened, late, told, left } = await play(script);

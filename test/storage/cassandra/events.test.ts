@@ -1,4 +1,7 @@
-/** The feed of a ring: told once, and only of what happened, also by writers that died between a change and its event. */
+/**
+ * Tests that the Cassandra store emits one event for each applied change and none otherwise, even if the writer
+ * crashes.
+ */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
@@ -8,7 +11,7 @@ import { accountOf, BIRTH, eventOf, freshRecords, passwordOf, REQUESTER } from '
 import { faultyClient } from './faulty-client.ts';
 import { memoryRing, newRegion, storeOver } from './ring-store.ts';
 
-describe('the feed of a ring', () => {
+describe('the Cassandra event feed', () => {
   const ring = memoryRing();
 
   let region: string;
@@ -23,7 +26,7 @@ describe('the feed of a ring', () => {
   const create = (by: AccountStore, account: SealedAccountRecord) =>
     by.createAccount(account, { replacesUid: undefined, events: [eventOf('verified', account)] });
 
-  /** A store whose writer dies at its first decision: when that is made, or before. */
+  /** Creates a store that crashes just before or after its first LWT. */
   function dyingStore({ decides }: { decides: boolean }) {
     const death = Promise.withResolvers<void>();
     const client: typeof ring.client = {
@@ -58,26 +61,29 @@ describe('the feed of a ring', () => {
   ];
 
   describe.each(CHANGES)('$kind', ({ kind, take }) => {
-    test.each([true, false])('of a writer that died is told when it had been decided: %s', async (decides) => {
-      const account = accountOf(1);
-      await store.createAccount(account, { replacesUid: undefined, events: [] });
-      const { dying, death } = dyingStore({ decides });
-      const event = { ...eventOf(kind, account), details: { generation: BIRTH + 1 } };
-      await Promise.race([take(dying, account, [event]), death]);
-      const expected = decides ? [{ kind, uid: account.uid }] : [];
-      expect(await told()).toEqual(expected);
-      expect(await told()).toEqual(expected);
-    });
+    test.each([true, false])(
+      'is delivered after a crash only if the LWT was applied (applied: %s)',
+      async (decides) => {
+        const account = accountOf(1);
+        await store.createAccount(account, { replacesUid: undefined, events: [] });
+        const { dying, death } = dyingStore({ decides });
+        const event = { ...eventOf(kind, account), details: { generation: BIRTH + 1 } };
+        await Promise.race([take(dying, account, [event]), death]);
+        const expected = decides ? [{ kind, uid: account.uid }] : [];
+        expect(await told()).toEqual(expected);
+        expect(await told()).toEqual(expected);
+      },
+    );
   });
 
-  test('a creation of a writer that died is told when it had been decided', async () => {
+  test('delivers the event of an applied create after a crash', async () => {
     const account = accountOf(1, { verified: true });
     const { dying, death } = dyingStore({ decides: true });
     await Promise.race([create(dying, account), death]);
     expect(await told()).toEqual([{ kind: 'verified', uid: account.uid }]);
   });
 
-  test('a step whose event cannot be placed is not taken', async () => {
+  test('does not apply a change whose event cannot be written', async () => {
     const account = accountOf(1);
     const client = faultyClient(ring.client, { writeEvent: ['refused'] });
     await expect(create(storeOver(ring, { client, region }).store, account)).rejects.toThrow(StoreUnavailable);
@@ -85,7 +91,7 @@ describe('the feed of a ring', () => {
     expect(await told()).toEqual([]);
   });
 
-  test('a step that did not happen tells nothing', async () => {
+  test('emits no event for a failed change', async () => {
     const account = accountOf(1);
     const client = faultyClient(ring.client, { createAccount: ['refused'] });
     await expect(create(storeOver(ring, { client, region }).store, account)).rejects.toThrow(StoreUnavailable);
@@ -95,7 +101,7 @@ describe('the feed of a ring', () => {
     expect(await told()).toEqual([{ kind: 'verified', uid: account.uid }]);
   });
 
-  test('what was written a moment ago is not shown yet', async () => {
+  test('hides an event for 15 seconds', async () => {
     let ms = BIRTH;
     const read: typeof ring.client.read = async (...asked) =>
       asked[0].includes('system.local') ? [{ ms }] : ring.client.read(...asked);

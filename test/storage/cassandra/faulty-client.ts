@@ -1,4 +1,4 @@
-/** Ring clients that stand for a ring in trouble: statements whose answer is lost, a region that is behind. */
+/** Cassandra client wrappers that inject failures, lost responses and replication lag. */
 
 import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
@@ -6,12 +6,12 @@ import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { StatementName } from '../../support/recording-client.ts';
 
 /**
- * `refused`: it was not done, and the writer is told so. `lost`: it was not done, and the writer cannot know.
- * `done-in-silence`: it was done, and the writer cannot know.
+ * `refused`: not applied, with a definite error. `lost`: not applied, with an unknown outcome. `done-in-silence`:
+ * applied, with an unknown outcome.
  */
 export type ClientFault = 'refused' | 'lost' | 'done-in-silence';
 
-/** A client whose next statements of some names are in trouble, one after another as listed. */
+/** Injects the listed faults, in order, into the next executions of the named statements. */
 export function faultyClient(
   client: RingClient,
   troubles: Readonly<Partial<Record<StatementName, readonly ClientFault[]>>>,
@@ -31,7 +31,10 @@ export function faultyClient(
   };
 }
 
-/** A client of a region in which what these statements find has not arrived yet. Confirmed reads, and decisions, know all. */
+/**
+ * Simulates replication lag: local reads with the named statements find nothing. Confirmation reads and LWTs are
+ * unaffected.
+ */
 export function behindClient(client: RingClient, names: readonly StatementName[]): RingClient {
   const behind = new Set<string>(names.map((name) => STATEMENTS[name]));
   return {

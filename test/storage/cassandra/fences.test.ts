@@ -1,4 +1,4 @@
-/** Fences, as a service reads them again and again. */
+/** Tests how services poll for fences. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
@@ -30,7 +30,7 @@ async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await wait(EVERY_MS);
 }
 
-test('what is fenced is known before anything is served', async () => {
+test('loads the fences before it resolves', async () => {
   const { fences } = await open(async () => [FENCED, { region: 'eu-west-1', fenced: false, reason: '' }]);
   expect(['us-west-2', 'eu-west-1', 'us-east-1'].map(fences.isFenced)).toEqual([true, false, false]);
   fences.close();
@@ -47,7 +47,7 @@ test('by default a new fence is noticed within two seconds', () =>
     fences.close();
   }));
 
-test('a region that was away learns from the others that it is fenced: at first, and again while it serves', async () => {
+test('finds a fence that only other regions have, at startup and later', async () => {
   let elsewhere: readonly Row[] = [FENCED];
   const { fences } = await open(async (level) => (level === 'each-quorum' ? elsewhere : []));
   expect(fences.isFenced('us-west-2')).toBe(true);
@@ -58,7 +58,7 @@ test('a region that was away learns from the others that it is fenced: at first,
   fences.close();
 });
 
-test('of two regions that were fenced by each other the one that was fenced first is, whoever looks', async () => {
+test('picks the older of two fences, regardless of row order', async () => {
   for (const rows of [
     [FENCED, EAST_FENCED],
     [EAST_FENCED, FENCED],
@@ -72,19 +72,19 @@ test('of two regions that were fenced by each other the one that was fenced firs
   fences.close();
 });
 
-test('the fence of a region that was replaced for good does not void that of another', async () => {
+test('ignores the fence of a removed region', async () => {
   const { fences } = await open(async () => [EAST_FENCED, FENCED], ['eu-west-1', 'us-west-2']);
   expect(['us-west-2', 'us-east-1'].map(fences.isFenced)).toEqual([true, false]);
   fences.close();
 });
 
-test('while it is not known which regions serve every fence counts', async () => {
+test('considers all fences while the serving regions are unknown', async () => {
   const { fences } = await open(async () => [FENCED], []);
   expect(fences.isFenced('us-west-2')).toBe(true);
   fences.close();
 });
 
-test('a region that serves alone learns at its next look after the cut that it was fenced first', async () => {
+test('finds an older fence on the first poll after a partition heals', async () => {
   let isCut = true;
   let looksSince = 0;
   const { fences, told } = await open(async (level) => {
@@ -105,7 +105,7 @@ test('a region that serves alone learns at its next look after the cut that it w
   fences.close();
 });
 
-test('where other regions do not answer, what this one knows is taken', async () => {
+test('falls back to a local read if other regions do not respond', async () => {
   const { fences } = await open(async (level) => {
     if (level === 'each-quorum') throw new StoreUnavailable('cut');
     return [FENCED];
@@ -114,11 +114,11 @@ test('where other regions do not answer, what this one knows is taken', async ()
   fences.close();
 });
 
-test('fences that cannot be read at first are an error', async () => {
+test('rejects if the first read fails', async () => {
   await expect(open(() => Promise.reject(new StoreUnavailable('no')))).rejects.toThrow(StoreUnavailable);
 });
 
-test('a fence that comes and goes is known, and told once each', async () => {
+test('detects and logs each fence and unfence once', async () => {
   let rows: readonly Row[] = [];
   const { fences, told } = await open(async () => rows);
   expect(fences.isFenced('us-west-2')).toBe(false);
@@ -130,7 +130,7 @@ test('a fence that comes and goes is known, and told once each', async () => {
   fences.close();
 });
 
-test('a ring that does not answer leaves what is known, and is asked on', async () => {
+test('keeps the last known state and continues polling after a failure', async () => {
   let looks = 0;
   let read: () => readonly Row[] = () => [FENCED];
   const { fences } = await open(async () => {
@@ -148,7 +148,7 @@ test('a ring that does not answer leaves what is known, and is asked on', async 
   fences.close();
 });
 
-test('a look that takes long is not overtaken by the next, and closed it looks no more', async () => {
+test('never overlaps polls, and stops after close', async () => {
   let looks = 0;
   let atOnce = 0;
   let atOnceMost = 0;

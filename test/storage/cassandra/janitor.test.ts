@@ -1,4 +1,4 @@
-/** The janitor sees to it that nobody's e-mail stays for ever after the account has ended, and that no account comes back. */
+/** Tests that the janitor eventually erases the emails of deleted accounts, without resurrecting any account. */
 
 import { beforeEach, expect, test } from '@jest/globals';
 import { createJanitor } from '../../../app/storage/cassandra/janitor.ts';
@@ -34,11 +34,11 @@ const entryOf = async ({ uid }: { uid: string }) => (await client.read(STATEMENT
 const rowOf = async (email: string) => (await client.read(STATEMENTS.readAccount, [email]))[0];
 const secondsLeft = async ({ uid }: { uid: string }) => (await entryOf({ uid }))?.['seconds_left'];
 
-/** A walk begins anywhere: the second call sees what was before that. */
+/** A scan starts at a random position, so it takes two calls to cover all rows. */
 const walkAll = async (prune: AccountStore['prune'], options: PruneOptions) =>
   (await prune(options)) + (await prune(options));
 
-/** A store whose writer dies when it has decided. */
+/** Creates a store that crashes right after its LWT. */
 function dyingStore(): AccountStore {
   let isDead = false;
   const dying: RingClient = {
@@ -53,7 +53,7 @@ function dyingStore(): AccountStore {
       await client.write(...asked);
     },
   };
-  // Its time stands still until it has decided, and is over then.
+  // The clock is frozen until the LWT, and then jumps past the deadline.
   return storeOver({ client: dying }, { now: () => (isDead ? BIRTH + HOUR_MS : BIRTH) }).store;
 }
 
@@ -61,7 +61,7 @@ test.each([
   ['deleted', (by: AccountStore) => by.deleteAccount(account, gone), 1],
   // The entry of the new account is pending, too.
   ['replaced', (by: AccountStore) => by.createAccount(next, { replacesUid: account.uid, events: [] }), 2],
-])('the entry of an account that was %s by a writer that died loses the address, once', async (_how, end, entries) => {
+])('clears the index entry of an account %s by a crashed writer, once', async (_how, end, entries) => {
   await expect(end(dyingStore())).rejects.toThrow(StoreUnavailable);
   expect(await secondsLeft(account)).toBeNull();
   expect(await walkAll(store.prune, KEEP)).toBe(entries);
@@ -69,7 +69,7 @@ test.each([
   expect(await walkAll(store.prune, KEEP)).toBe(0);
 });
 
-test('an address that an older release left in the entry of an ended account goes', async () => {
+test("clears an email that an older release left in a deleted account's entry", async () => {
   await store.deleteAccount(account, gone);
   const entry = { uid: account.uid, normalized_email: account.normalizedEmail, seconds: DEAD_SECONDS };
   await client.write(STATEMENTS.writeEntry, { ...entry, written_at: client.timestamp() });
@@ -77,7 +77,7 @@ test('an address that an older release left in the entry of an ended account goe
   expect(await entryOf(account)).toMatchObject({ normalized_email: '' });
 });
 
-test('the entry of an account of which this region has not heard stays', async () => {
+test('keeps the entry of an account that has not replicated to this region', async () => {
   const isOfClaim = (cql: string, options: unknown) => cql === STATEMENTS.readAccount && options === undefined;
   const behind: RingClient = {
     ...client,
@@ -87,7 +87,7 @@ test('the entry of an account of which this region has not heard stays', async (
   expect(await entryOf(account)).toMatchObject({ normalized_email: account.normalizedEmail, seconds_left: null });
 });
 
-test('the row of an ended account stays longer than any backup from before, and then goes', async () => {
+test('purges a deleted account only after the backup retention', async () => {
   expect(ENDED_ACCOUNT_SECONDS).toBeGreaterThan((RETENTION_DAYS + DAYS_TO_RESTORE) * 86_400);
   await store.deleteAccount(account, gone);
   expect(await walkAll(store.prune, { ...LONG_AFTER, now: LONG_AFTER.now - 1 })).toBe(0);
@@ -97,7 +97,7 @@ test('the row of an ended account stays longer than any backup from before, and 
   expect(await store.createAccount(next, unverified)).toBe('created');
 });
 
-test('the row of an ended account stays while a replica does not answer, which may have missed the end; the rest goes on', async () => {
+test('skips the purge while a replica is down, and continues with other work', async () => {
   await store.deleteAccount(account, gone);
   const other = accountOf(3);
   await expect(dyingStore().createAccount(other, unverified)).rejects.toThrow(StoreUnavailable);
@@ -116,7 +116,7 @@ test('the row of an ended account stays while a replica does not answer, which m
   expect(await rowOf(account.normalizedEmail)).toMatchObject({ state: 'dead' });
 });
 
-test('an address that has a new account keeps it, though the janitor saw the old one dead', async () => {
+test('does not purge a row that a concurrent sign-up has reused', async () => {
   await store.deleteAccount(account, gone);
   const late: RingClient = {
     ...client,
@@ -131,8 +131,8 @@ test('an address that has a new account keeps it, though the janitor saw the old
 
 test.each([
   ['its state', { verified: true, uid: 'x' }],
-  ['all but whose it was', { state: 'dead', uid: 'x' }],
-])('a sign-up passes where a dead row has lost %s', async (_what, left) => {
+  ['everything except its state and uid', { state: 'dead', uid: 'x' }],
+])("allows a sign-up when a deleted account's row has lost %s", async (_what, left) => {
   const email = 'half@example.org';
   const columns = Object.keys(left);
   const assigned = columns.map((column) => `${column} = :${column}`).join(', ');
@@ -143,14 +143,14 @@ test.each([
   expect(await rowOf(email)).toMatchObject({ state: 'live', uid, verified: false });
 });
 
-test('the entry of the account that has the e-mail now stays', async () => {
+test("keeps the entry of the email's current account", async () => {
   await store.deleteAccount(account, gone);
   await store.createAccount(next, unverified);
   expect(await walkAll(store.prune, KEEP)).toBe(0);
   expect(await secondsLeft(next)).toBeNull();
 });
 
-test('a claim without a uid, which no store writes, ends no walk', async () => {
+test('skips a malformed claim without a uid', async () => {
   const odd = { normalized_email: 'odd', state: 'live', uid: '' };
   const isOfClaims = (cql: string) => cql === STATEMENTS.firstAccounts || cql === STATEMENTS.accountsAfter;
   const walk = createJanitor(

@@ -1,4 +1,4 @@
-/** Whatever marks a thing dead outlives every row that it kills: the arithmetic, case by case. */
+/** Tests the TTL arithmetic, in particular that revocation markers outlive the rows that they revoke. */
 
 import { expect, test } from '@jest/globals';
 import {
@@ -13,7 +13,7 @@ const DAY = 86_400;
 const LONGEST_IDLE = { idleMs: 366 * DAY * 1000 };
 const USUAL_IDLE = { idleMs: 28 * DAY * 1000 };
 
-test('rows live as long as the data model says', () => {
+test('TTLs match the documented values', () => {
   expect({
     session: SESSION_SECONDS,
     keyFetch: oneTimeTokenSeconds('keyFetchToken', USUAL_IDLE),
@@ -33,16 +33,16 @@ test('rows live as long as the data model says', () => {
   });
 });
 
-// What is written last, at most, of the thing that dies: a touch by a region that heard of the death so much later.
+// The longest tolerated delay before a region sees a revocation. Until then, it may renew the row's TTL.
 const HEARD_LATE = 99 * DAY;
 
-test('the mark of death of a session, its device or its account outlives their rows', () =>
+test('a revocation marker outlives the row that it revokes', () =>
   expect(DEAD_SECONDS).toBeGreaterThan(SESSION_SECONDS + HEARD_LATE));
 
-test('the row of a session outlives the longest time for which one may be idle', () =>
+test('the session TTL exceeds the maximum idle timeout', () =>
   expect(SESSION_SECONDS * 1000).toBeGreaterThan(LONGEST_IDLE.idleMs));
 
-test('a counter is kept a minute longer than it counts, at least a minute, and no longer than a year', () => {
+test("a counter's TTL is its expiry plus one minute, capped at a year", () => {
   expect(limitSeconds({ expiresAt: 900_000 }, 0)).toBe(960);
   expect(limitSeconds({ expiresAt: 1 }, 0)).toBe(61);
   expect(limitSeconds({ expiresAt: 0 }, 5000)).toBe(60);

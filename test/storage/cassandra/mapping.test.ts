@@ -1,4 +1,4 @@
-/** How records stand in columns: what is written is read again, and statements name each column. */
+/** Tests the row mapper and its CQL fragments. */
 
 import { expect, test } from '@jest/globals';
 import {
@@ -31,7 +31,7 @@ const COLUMNS = {
   details: json<{ readonly of: string }>('details'),
 };
 
-test('a record that was written reads as it was, and nothing of it is null in the ring', () => {
+test('round-trips a record without writing null', () => {
   const record = {
     name: 'a',
     count: 1,
@@ -54,7 +54,7 @@ test('a record that was written reads as it was, and nothing of it is null in th
   expect(reads(COLUMNS)(written as Parameters<ReturnType<typeof reads>>[0])).toEqual(record);
 });
 
-test('of a part of a record each column has a value, and those that are not given have undefined: the driver wants all', () => {
+test('binds missing fields as undefined, because the driver requires every parameter', () => {
   const { name, nickname } = COLUMNS;
   const written = writesParts({ name, nickname })({ nickname: null });
   expect(Object.entries(written)).toEqual([
@@ -63,7 +63,7 @@ test('of a part of a record each column has a value, and those that are not give
   ]);
 });
 
-test('statements have a place for each column, and one more for what is compared', () => {
+test('generates a parameter per column, and a seen_ parameter for conditions', () => {
   const { name, count } = COLUMNS;
   const columns = { name, count };
   expect([listed, inserted, set, emptied, unwritten, unchanged].map((made) => made(columns))).toEqual([

@@ -1,4 +1,6 @@
-/** Migrations of a ring that has this release's schema already: further steps, run by two at once, by one that dies, by one that is late. */
+/**
+ * Migration tests for a real, initialized cluster: concurrent, crashed and stalled runners, and incompatible histories.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -18,7 +20,7 @@ import { piclIdp } from '../../operator/support/picl-idp.ts';
 const MS_MAX = 120_000;
 const FIRST = MIGRATIONS.length;
 
-/** The step that comes a number of steps after this release's. */
+/** Builds the migration that comes `distance` numbers after this release's last. */
 function further(distance: number, compatibleWith = FIRST): Migration {
   const table = (name: string) => `CREATE TABLE IF NOT EXISTS picl.${name}_${distance} (key text PRIMARY KEY)`;
   return {
@@ -28,7 +30,7 @@ function further(distance: number, compatibleWith = FIRST): Migration {
     statements: [table('first'), table('second')],
   };
 }
-/** What a further step is called. */
+/** Returns the title of such a migration. */
 const title = (distance: number) => titleOf(further(distance));
 const WITH_ONE = [...MIGRATIONS, further(1)];
 const WITH_TWO = [...WITH_ONE, further(2)];
@@ -59,10 +61,10 @@ export function migrateCases(theRing: () => Ring): void {
     afterAll(() => Promise.all([session?.close(), other?.close()]));
 
     test(
-      'a release refuses a ring that lacks its steps, by their names',
+      'the schema check names the missing migrations',
       async () => {
         await expect(checkSchema(session, WITH_TWO)).rejects.toThrow(
-          `the ring's schema is behind this release: it lacks ${title(1)}, ${title(2)}: run picl-idp cluster migrate`,
+          `the Cassandra schema is behind this release: it lacks ${title(1)}, ${title(2)}: run picl-idp cluster migrate`,
         );
         expect(await pendingSteps(session, WITH_TWO)).toEqual([title(1), title(2)]);
       },
@@ -70,7 +72,7 @@ export function migrateCases(theRing: () => Ring): void {
     );
 
     test(
-      'of two machines at once exactly one runs a step, and both end with it done',
+      'exactly one of two concurrent runners applies a migration, and both see it finished',
       async () => {
         progress.length = 0;
         const ran = await Promise.all([
@@ -87,7 +89,7 @@ export function migrateCases(theRing: () => Ring): void {
     );
 
     test(
-      'a step whose runner died in its midst is taken over by the next, who runs it to its end',
+      "the next runner takes over and completes a crashed runner's migration",
       async () => {
         progress.length = 0;
         let isDead = false;
@@ -98,12 +100,12 @@ export function migrateCases(theRing: () => Ring): void {
             isDead = true;
             throw new Error('dead');
           },
-          // The dead do not say that they give up.
+          // A crashed runner does not release its lock.
           decide: async (cql, parameters) => (isDead ? [] : session.decide(cql, parameters)),
         };
         await expect(migrateRing(dying, parts('the dead', WITH_TWO))).rejects.toThrow('dead');
         await expect(checkSchema(session, WITH_TWO)).rejects.toThrow(
-          `the ring's schema is behind this release: it lacks ${title(2)} (${title(2)} was begun and is not done): run picl-idp cluster migrate`,
+          `the Cassandra schema is behind this release: it lacks ${title(2)} (${title(2)} has started but not finished): run picl-idp cluster migrate`,
         );
         expect(await migrateRing(other, parts('the next', WITH_TWO))).toEqual([title(2)]);
         expect(progress.slice(1)).toEqual([
@@ -118,7 +120,7 @@ export function migrateCases(theRing: () => Ring): void {
     );
 
     test(
-      'a runner that stood still for too long changes nothing more once it goes on',
+      'a stalled runner makes no further changes after losing its lock',
       async () => {
         const statements: string[] = [];
         let ranByOther: readonly string[] = [];
@@ -130,7 +132,7 @@ export function migrateCases(theRing: () => Ring): void {
           },
         };
         await expect(migrateRing(late, parts('late', WITH_THREE))).rejects.toThrow(
-          `${title(3)} is run by quick now: run this again to wait for its end`,
+          `${title(3)} was taken over by quick: rerun this command to wait for it to finish`,
         );
         expect(ranByOther).toEqual([title(3)]);
         expect(statements).toHaveLength(1);
@@ -139,12 +141,12 @@ export function migrateCases(theRing: () => Ring): void {
     );
 
     test(
-      'a step that says so lets older releases live with it, and one that does not refuses them',
+      'an older release accepts compatible migrations and rejects incompatible ones',
       async () => {
         await checkSchema(session);
         expect(await migrateRing(session, parts('newer', WITH_FOUR))).toEqual([title(4)]);
         await expect(checkSchema(session)).rejects.toThrow(
-          `the ring's schema is ahead of this release: it ran ${title(4)}, and this release knows steps up to ${FIRST}: deploy a newer release, which knows step ${FIRST + 4}`,
+          `the Cassandra schema is ahead of this release: it has ${title(4)}, and this release has migrations up to ${FIRST}: deploy a newer release that includes migration ${FIRST + 4}`,
         );
         expect(await migrateRing(session, parts('older', MIGRATIONS))).toEqual([]);
       },
@@ -152,24 +154,24 @@ export function migrateCases(theRing: () => Ring): void {
     );
 
     test(
-      'steps with another content, another name, or out of order are refused, and nothing runs',
+      'modified, renamed and out-of-order migrations are rejected',
       async () => {
         const changed = WITH_TWO.map((step) =>
           step.number === FIRST + 2 ? { ...step, statements: ['DROP KEYSPACE picl'] } : step,
         );
         const renamed = WITH_TWO.map((step) => (step.number === FIRST + 2 ? { ...step, name: 'renamed' } : step));
         await expect(migrateRing(session, parts('x', changed))).rejects.toThrow(
-          `the ring's schema ran ${title(2)} with digest`,
+          `the Cassandra schema has ${title(2)} with digest`,
         );
         await expect(pendingSteps(session, renamed)).rejects.toThrow(
-          `this release's is ${titleOf({ ...further(2), name: 'renamed' })} with digest`,
+          `this release has ${titleOf({ ...further(2), name: 'renamed' })} with digest`,
         );
         const early = { number: FIRST + 6, name: 'early' };
         await session.decide('INSERT INTO picl_claims.schema_migrations (number, name) VALUES (?, ?) IF NOT EXISTS', [
           early.number,
           early.name,
         ]);
-        const gap = `the ring's schema ran ${titleOf(early)} without step ${FIRST + 5}: steps run in order`;
+        const gap = `the Cassandra schema has ${titleOf(early)} without migration ${FIRST + 5}: migrations must run in order`;
         await expect(checkSchema(session)).rejects.toThrow(gap);
         await expect(migrateRing(session, parts('x', WITH_FOUR))).rejects.toThrow(gap);
         await session.decide('DELETE FROM picl_claims.schema_migrations WHERE number = ? IF EXISTS', [early.number]);
@@ -178,11 +180,11 @@ export function migrateCases(theRing: () => Ring): void {
     );
 
     test(
-      'a ring that lacks a node is not changed, and the step is still to be run',
+      'a migration stays pending while a node is missing from the cluster',
       async () => {
         const stranger = { ...parts('x', WITH_FIVE), nodes: ['198.18.99.9'], waitMsMax: 0 };
         await expect(migrateRing(session, stranger)).rejects.toThrow(
-          'the ring has no one schema after 0 ms: the ring does not know 198.18.99.9',
+          'no schema agreement after 0 ms: the cluster does not include 198.18.99.9',
         );
         expect(await pendingSteps(session, WITH_FIVE)).toEqual([title(5)]);
         const made =
@@ -193,7 +195,7 @@ export function migrateCases(theRing: () => Ring): void {
     );
 
     test(
-      'the command says what it would run, and leaves a ring alone that a newer release has migrated',
+      'cluster migrate has nothing to run on the schema of a newer release',
       async () => {
         const migrate = (...options: string[]) => piclIdp(['cluster', 'migrate', '--ring', theRing().file, ...options]);
         const name = theRing().description.clusterName;

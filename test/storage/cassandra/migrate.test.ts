@@ -1,11 +1,13 @@
-/** The ring's migrations as a list, and what a ring without them is told. How they run is proven on a ring: `migrate-cases.ts`. */
+/**
+ * Unit tests for the Cassandra migration list and schema check. `migrate-cases.ts` runs migrations on a real cluster.
+ */
 
 import { describe, expect, test } from '@jest/globals';
 import { migrateRing, type SchemaSession } from '../../../app/storage/cassandra/migrate.ts';
 import { digestOf, MIGRATIONS, titleOf } from '../../../app/storage/cassandra/migrations/list.ts';
 import { checkSchema, type SchemaReader } from '../../../app/storage/cassandra/schema-version.ts';
 
-/** Written down when a step is made: it never changes once it ran anywhere. */
+/** Add a digest with each new migration, and never change it. */
 const DIGESTS: Readonly<Record<string, string>> = {
   '0001-accounts': 'add4e217f07f20bc9bf9e77abc2e715fc46e35f16b0583ebf394f1bb07a5bf97',
   '0002-assignments': '2fc123694c94a047cb879368fc8b7f4c2ca1b33f6a4970b515887e17d725f2b4',
@@ -16,11 +18,11 @@ const DIGESTS: Readonly<Record<string, string>> = {
   '0007-lineage': '55e96164f7314890cfedbc603fee1e2c37646d9523fae17151437a1e4df97db1',
 };
 
-test('no step is another than when it was made', () => {
+test('no migration has been modified', () => {
   expect(Object.fromEntries(MIGRATIONS.map((step) => [titleOf(step), digestOf(step)]))).toEqual(DIGESTS);
 });
 
-test('steps are numbered from 1 without a gap, and none needs a release that cannot run it', () => {
+test('migrations are numbered consecutively and have a valid compatibleWith', () => {
   for (const [index, { number, compatibleWith }] of MIGRATIONS.entries()) {
     expect(number).toBe(index + 1);
     expect(compatibleWith).toBeGreaterThanOrEqual(1);
@@ -28,29 +30,29 @@ test('steps are numbered from 1 without a gap, and none needs a release that can
   }
 });
 
-test('every statement can run again after it ran', () => {
+test('every statement is idempotent', () => {
   const statements = MIGRATIONS.flatMap((step) => step.statements);
   expect(statements.filter((cql) => !/^(CREATE|ALTER|DROP) \w+ .*\bIF (NOT )?EXISTS\b/.test(cql))).toEqual([]);
 });
 
-describe('a ring', () => {
+describe('the schema check', () => {
   const ring = (tables: readonly string[], rows: readonly Readonly<Record<string, unknown>>[]): SchemaReader => ({
     read: async (cql) => (cql.includes('system_schema') ? tables.map((table_name) => ({ table_name })) : rows),
   });
 
-  test('without a record of steps is told to be made', async () => {
-    await expect(checkSchema(ring([], []))).rejects.toThrow('the ring has no schema: run picl-idp cluster init');
+  test('suggests cluster init if the migrations table is missing', async () => {
+    await expect(checkSchema(ring([], []))).rejects.toThrow('the cluster has no schema: run picl-idp cluster init');
   });
 
-  test('with an empty record lacks every step', async () => {
+  test('lists all migrations if the table is empty', async () => {
     await expect(checkSchema(ring(['schema_migrations'], []))).rejects.toThrow(
-      `the ring's schema is behind this release: it lacks ${Object.keys(DIGESTS).join(', ')}: run picl-idp cluster migrate`,
+      `the Cassandra schema is behind this release: it lacks ${Object.keys(DIGESTS).join(', ')}: run picl-idp cluster migrate`,
     );
   });
 });
 
-test('a runner that waits for one schema for as long as it may is not taken for dead', async () => {
-  /** 30 s for a statement, and 180 s until the whole ring has what it changed. */
+test('a runner keeps its lock during the longest wait for schema agreement', async () => {
+  /** 30 s for a statement, plus 180 s for schema agreement. */
   const doneAtMs = 210_000;
   let ms = 0;
   const takenOver = () => Promise.reject(new Error('taken over'));

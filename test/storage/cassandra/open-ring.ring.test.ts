@@ -1,4 +1,4 @@
-/** Opening a real ring: with the right settings, and with each wrong one, whose error names the remedy. */
+/** Tests connecting to real Cassandra with correct settings, and the diagnosis of each wrong setting. */
 
 import { randomBytes } from 'node:crypto';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -19,13 +19,13 @@ import { SILENT } from '../../support/store-fixture.ts';
 
 const READ = 'SELECT uid, created_at, dead_at, WRITETIME(uid) AS written_at FROM picl.sessions WHERE stored_id = ?';
 const WRITE = 'INSERT INTO picl.sessions (stored_id, uid, created_at) VALUES (?, ?, ?) USING TTL 60 AND TIMESTAMP ?';
-/** Six ring nodes and the tests share two cores. */
+/** Generous, because six Cassandra nodes and the tests share two cores. */
 const REQUEST_MS_MAX = 10_000;
 const TEST_MS_MAX = 60_000;
 const HERE = 'us-east-1';
 const THERE = 'us-west-2';
 
-describeRing('opening a ring', () => {
+describeRing('connecting to Cassandra', () => {
   let ring: Ring;
   let folder: string;
   const clients: RingClient[] = [];
@@ -52,7 +52,7 @@ describeRing('opening a ring', () => {
     clients.push(opened.client);
     return opened;
   };
-  /** A service's login with some of its members changed. */
+  /** Writes a copy of the dbwriter's secret with some fields overridden. */
   const loginWith = async (members: object, mode = 0o600): Promise<Partial<RingSettings>> => {
     const file = join(folder, `${randomBytes(4).toString('hex')}.json`);
     const path = settingsOf('dbwriter').CASSANDRA_ROLE_SECRET.slice('file:'.length);
@@ -67,7 +67,7 @@ describeRing('opening a ring', () => {
     expect(error).toBeInstanceOf(StoreUnavailable);
     return describeRingFault(error);
   };
-  /** Ring nodes to which this process has a connection, once for each. */
+  /** Returns the node of each open connection of this process. */
   const connectedTo = () => {
     const handles = (process as unknown as { _getActiveHandles(): Partial<Socket>[] })._getActiveHandles();
     return handles.flatMap(({ remoteAddress }) => ring.nodes.find(({ address }) => address === remoteAddress) ?? []);
@@ -75,7 +75,7 @@ describeRing('opening a ring', () => {
   const nodesHere = () => settingsOf('dbwriter').CASSANDRA_CONTACT_POINTS;
 
   test(
-    'what is written in a region is read there, and at every level that confirms',
+    'a write is visible to local and confirmation reads',
     async () => {
       const { client, confirmations } = await open(settingsOf('dbwriter'));
       const id = randomBytes(8).toString('hex');
@@ -94,7 +94,7 @@ describeRing('opening a ring', () => {
   );
 
   test(
-    'of two who decide one row the second is told what stands there',
+    'the second of two conflicting LWTs gets the current row',
     async () => {
       const { client, confirmations } = await open(settingsOf('dbwriter'));
       const email = `${randomBytes(8).toString('hex')}@example.org`;
@@ -117,7 +117,7 @@ describeRing('opening a ring', () => {
   );
 
   test(
-    'no ring node of another region is connected to',
+    'connects only to local nodes',
     async () => {
       const { client } = await open(settingsOf('webhead'));
       await Promise.all(Array.from({ length: 30 }, (_, index) => client.read(READ, [`${index}`])));
@@ -127,7 +127,7 @@ describeRing('opening a ring', () => {
   );
 
   test(
-    "a reader's login cannot write, and says which right it lacks",
+    'a read-only role cannot write, and the error names the missing permission',
     async () => {
       const { client } = await open(settingsOf('webhead'));
       const error = await client.write(WRITE, ['x', 'a', 1, client.timestamp()]).catch((thrown: unknown) => thrown);
@@ -142,46 +142,46 @@ describeRing('opening a ring', () => {
   );
 
   test(
-    'a data centre that the ring does not have is refused with those it has',
+    'rejects an unknown data center and lists the existing ones',
     async () => {
       const fault = await faultOf(settingsOf('dbwriter', { CASSANDRA_DATA_CENTRE: 'us-esat-1' }));
       expect(fault?.kind).toBe('data-centre');
       expect(fault?.what).toMatch(
-        /^the ring has no data centre us-esat-1, only (us-east-1, us-west-2|us-west-2, us-east-1)/,
+        /^the cluster has no data center us-esat-1, only (us-east-1, us-west-2|us-west-2, us-east-1)/,
       );
     },
     TEST_MS_MAX,
   );
 
   test(
-    "another region's data centre is refused, and not silently used from here",
+    "rejects another region's data center instead of silently using it",
     async () => {
       const fault = await faultOf(settingsOf('dbwriter', { CASSANDRA_DATA_CENTRE: THERE }));
       expect(fault?.kind).toBe('data-centre');
-      expect(fault?.what).toMatch(/^ring node \S+ is in data centre us-east-1, not in us-west-2$/);
+      expect(fault?.what).toMatch(/^Cassandra node \S+ is in data center us-east-1, not in us-west-2$/);
     },
     TEST_MS_MAX,
   );
 
   test(
-    'an authority that did not sign what ring nodes present is refused',
+    'rejects node certificates from an untrusted CA',
     async () => {
       const nodes = join(ring.description.secretsFolder, 'ring-authority/nodes.json');
       const { certificatePem } = JSON.parse(await readFile(nodes, 'utf8'));
       const login = await loginWith({ authorityPem: certificatePem });
       expect(await faultOf(settingsOf('dbwriter', login))).toMatchObject({
         kind: 'authority',
-        what: expect.stringContaining(`the authority in ${login.CASSANDRA_ROLE_SECRET} did not sign`),
+        what: expect.stringContaining(`the CA in ${login.CASSANDRA_ROLE_SECRET} did not sign`),
       });
     },
     TEST_MS_MAX,
   );
 
   test.each([
-    ['a password that is not the one of the ring', { password: 'f'.repeat(64) }],
-    ['a role that the ring does not have', { username: 'nobody' }],
+    ['a wrong password', { password: 'f'.repeat(64) }],
+    ['an unknown role', { username: 'nobody' }],
   ])(
-    '%s is refused, and not shown',
+    'reports %s without revealing the password',
     async (_name, members) => {
       const fault = await faultOf(settingsOf('dbwriter', await loginWith(members)));
       expect(fault?.kind).toBe('login');
@@ -191,7 +191,7 @@ describeRing('opening a ring', () => {
     TEST_MS_MAX,
   );
 
-  test('a secret that others can read, or that lacks a member, is refused by name', async () => {
+  test('rejects a secret that is readable by others or has an invalid field', async () => {
     expect(await faultOf(settingsOf('dbwriter', await loginWith({}, 0o644)))).toMatchObject({
       kind: 'secret',
       what: expect.stringContaining('has mode 644, allowed: 600 or 400'),
@@ -203,7 +203,7 @@ describeRing('opening a ring', () => {
   });
 
   test(
-    'a balancer before the ring is refused with the address of the ring node that answered',
+    'rejects a load balancer and names the node behind it',
     async () => {
       const [behind = ''] = nodesHere();
       const { CASSANDRA_PORT } = settingsOf('dbwriter');
@@ -222,15 +222,17 @@ describeRing('opening a ring', () => {
       balancer.close();
       expect(fault).toMatchObject({
         kind: 'address',
-        what: expect.stringMatching(new RegExp(`^who answers at ${address} is the ring node of .*${behind}`)),
-        remedy: "name ring nodes' own addresses in CASSANDRA_CONTACT_POINTS, not a balancer's",
+        what: expect.stringMatching(
+          new RegExp(`^the Cassandra node reached at ${address} has the address .*${behind}`),
+        ),
+        remedy: "list the nodes' own addresses in CASSANDRA_CONTACT_POINTS, not a load balancer",
       });
     },
     TEST_MS_MAX,
   );
 
   test(
-    'a port on which somebody else listens, without TLS, is told',
+    'reports a port that does not speak TLS',
     async () => {
       const other = createServer((socket) => socket.on('error', () => undefined).end('SSH-2.0-none\r\n'));
       const { address, port } = await listening(other);
@@ -239,13 +241,13 @@ describeRing('opening a ring', () => {
       );
       other.close();
       expect(fault?.kind).toBe('certificate');
-      expect(fault?.remedy).toBe('CASSANDRA_PORT must be where ring nodes listen for CQL over TLS');
+      expect(fault?.remedy).toBe('set CASSANDRA_PORT to the port for CQL over TLS');
     },
     TEST_MS_MAX,
   );
 
   test(
-    'what was refused after it had connected stays connected to nothing, and neither does what was closed',
+    'leaks no connections after a close or a failed start',
     async () => {
       const { client } = await open(settingsOf('dbwriter'));
       await client.close();
@@ -260,7 +262,7 @@ describeRing('opening a ring', () => {
   );
 
   test(
-    'of contact points one that is gone does not keep the ring from being opened',
+    'connects although one contact point is down',
     async () => {
       const { client } = await open(
         settingsOf('dbwriter', { CASSANDRA_CONTACT_POINTS: ['127.0.39.1', ...nodesHere()] }),

@@ -1,4 +1,4 @@
-/** Callers who race on a real ring, where only replicas that agree can let one of them win. */
+/** Runs the concurrency tests of the conformance suites on real Cassandra, where Paxos picks the winner. */
 
 import { describeRing } from '../../support/ring/describe-ring.ts';
 import { openStoreFixture } from '../../support/store-fixture.ts';
@@ -12,14 +12,14 @@ import { useSharedRing } from './shared-ring.ts';
 
 const RACES = { racesOnly: true, losesAnswers: true };
 
-describeRing('as every store', () => {
+describeRing('store conformance', () => {
   const ring = useSharedRing();
   const openStore = async () => storeOver(ring);
-  describeAccountSteps('the store of a ring', openStore, RACES);
-  describeTokenSteps('the store of a ring', openStore, RACES);
-  describeOtherSteps('the store of a ring', openStore, RACES);
-  describeAssignments('the store of a ring', openStore, RACES);
+  describeAccountSteps('Cassandra', openStore, RACES);
+  describeTokenSteps('Cassandra', openStore, RACES);
+  describeOtherSteps('Cassandra', openStore, RACES);
+  describeAssignments('Cassandra', openStore, RACES);
   const openFixture = () => openStoreFixture({ backing: backingOver(ring), remote: true });
-  describeStoreConformance('the store of a ring behind a dbwriter', openFixture, RACES);
-  describeDeviceCommands('the store of a ring behind a dbwriter', openFixture, RACES);
+  describeStoreConformance('Cassandra behind a dbwriter', openFixture, RACES);
+  describeDeviceCommands('Cassandra behind a dbwriter', openFixture, RACES);
 });

@@ -1,4 +1,6 @@
-/** What a region refuses it has confirmed with every region; what it knows to be final it has not. */
+/**
+ * Tests that the reader confirms possibly stale misses in all regions, and skips that when the local result is final.
+ */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { createCassandraReader } from '../../../app/storage/cassandra/reader.ts';
@@ -23,7 +25,7 @@ import {
 import { behindClient } from './faulty-client.ts';
 import { confirmationsOf, memoryRing, storeOver } from './ring-store.ts';
 
-describe('the reader of a ring', () => {
+describe('the Cassandra reader', () => {
   const ring = memoryRing();
 
   let store: AccountStore;
@@ -47,7 +49,7 @@ describe('the reader of a ring', () => {
   const setPassword = (generation: number) =>
     store.setPassword(account, { seenGeneration: BIRTH, password: passwordOf(1, generation), events: [] });
 
-  /** A region in which the claim is still as it was now. */
+  /** Creates a reader whose local copy of the claim is frozen at its current value. */
   async function readerWithClaimOfNow(): Promise<AccountReader> {
     const before = await ring.client.read(STATEMENTS.readAccount, [account.normalizedEmail]);
     return readerOver({
@@ -59,9 +61,9 @@ describe('the reader of a ring', () => {
     });
   }
 
-  describe('a region that is behind', () => {
+  describe('with replication lag', () => {
     test.each([['readAccount'], ['readEntry'], ['readSession']] as const)(
-      'with %s finds an account and its session all the same',
+      'finds the account and session although %s is stale',
       async (behind) => {
         const reader = readerBehind(behind);
         expect(await reader.accountByEmail(account.normalizedEmail, REQUESTER)).toMatchObject({ uid: account.uid });
@@ -70,7 +72,7 @@ describe('the reader of a ring', () => {
       },
     );
 
-    test('lets a session of a newer generation in', async () => {
+    test('accepts a session of a newer generation', async () => {
       const reader = await readerWithClaimOfNow();
       await setPassword(BIRTH + 1);
       const fresh = sessionOf(2, account, { generation: BIRTH + 1 });
@@ -78,7 +80,7 @@ describe('the reader of a ring', () => {
       expect(await isLive(reader, fresh)).toBe(true);
     });
 
-    test('lets a session of an account in that took the e-mail of another', async () => {
+    test('accepts a session of an account that replaced another', async () => {
       const reader = await readerWithClaimOfNow();
       const next = accountOf(2, { normalizedEmail: account.normalizedEmail, generation: BIRTH + 1 });
       await store.createAccount(next, { replacesUid: account.uid, events: [] });
@@ -88,7 +90,7 @@ describe('the reader of a ring', () => {
       expect(await reader.accountByUid(next.uid, REQUESTER)).toMatchObject({ uid: next.uid });
     });
 
-    test('with a token, or with which is the newest, finds the token', async () => {
+    test('finds a token although its row or its newest_tokens pointer is stale', async () => {
       const [older, newer] = [1, 2].map((number) =>
         tokenOf('accountResetToken', number, account, { createdAt: BIRTH + number }),
       );
@@ -112,7 +114,7 @@ describe('the reader of a ring', () => {
       expect(await isTokenLive(readerOver(ring.client), older)).toBe(false);
     });
 
-    test('lists a device whose session is of a generation that it has not heard of', async () => {
+    test('lists a device whose session has a newer generation', async () => {
       await setPassword(BIRTH + 1);
       const fresh = sessionOf(2, account, { generation: BIRTH + 1 });
       await store.createSession(fresh, { normalizedEmail: account.normalizedEmail, events: [] });
@@ -130,7 +132,7 @@ describe('the reader of a ring', () => {
     });
   });
 
-  describe('what is asked of other regions', () => {
+  describe('confirmation reads', () => {
     const confirmed = async (ask: (reader: AccountReader) => Promise<unknown>) => {
       const { client, take } = recordingClient(ring.client);
       const answer = await ask(readerOver(client));
@@ -138,7 +140,7 @@ describe('the reader of a ring', () => {
       return { answer, confirmed: names };
     };
 
-    test('nothing, when all is well: a session costs two reads of one partition each', async () => {
+    test('none for a valid session, which costs two single-partition reads', async () => {
       const { client, take } = recordingClient(ring.client);
       expect(await isLive(readerOver(client))).toBe(true);
       expect(take().map(({ how, statement }) => [how, statement])).toEqual([
@@ -148,7 +150,7 @@ describe('the reader of a ring', () => {
     });
 
     test.each([
-      ['an e-mail', (reader: AccountReader) => reader.accountByEmail('nobody@example.org', REQUESTER), 'readAccount'],
+      ['an email', (reader: AccountReader) => reader.accountByEmail('nobody@example.org', REQUESTER), 'readAccount'],
       ['a uid', (reader: AccountReader) => reader.accountByUid(hexOf(0xa0, 99, 16), REQUESTER), 'readEntry'],
       [
         'a session',
@@ -160,11 +162,11 @@ describe('the reader of a ring', () => {
         (reader: AccountReader) => reader.oneTimeTokenWithAccount('keyFetchToken', hexOf(0xc0, 99, 32), REQUESTER),
         'readToken',
       ],
-    ] as const)('once, about %s that this region does not know', async (_what, ask, statement) =>
+    ] as const)('one for %s that is missing locally', async (_what, ask, statement) =>
       expect(await confirmed(ask)).toEqual({ answer: undefined, confirmed: [statement] }),
     );
 
-    test('nothing, about a session that was destroyed', async () => {
+    test('none for a revoked session', async () => {
       await store.killSession(session.storedId, { deadAt: BIRTH + 1 });
       const { answer, confirmed: names } = await confirmed((reader) =>
         reader.sessionWithAccount(session.storedId, REQUESTER),
@@ -175,7 +177,7 @@ describe('the reader of a ring', () => {
       });
     });
 
-    test('nothing, about a session of an older generation', async () => {
+    test('none for a session of an older generation', async () => {
       await setPassword(BIRTH + 1);
       expect(await confirmed((reader) => isLive(reader))).toEqual({ answer: false, confirmed: [] });
     });
@@ -190,7 +192,7 @@ describe('the reader of a ring', () => {
             events: [],
           }),
       ],
-    ])('nothing, about a session or the uid of an account that was %s', async (_how, end) => {
+    ])('none for the session or uid of a %s account', async (_how, end) => {
       await end();
       expect(await confirmed((reader) => isLive(reader))).toEqual({ answer: false, confirmed: [] });
       expect(await confirmed((reader) => reader.accountByUid(account.uid, REQUESTER))).toEqual({
@@ -199,7 +201,7 @@ describe('the reader of a ring', () => {
       });
     });
 
-    test('what cannot be confirmed is not refused: the store is unavailable', async () => {
+    test('a failed confirmation throws StoreUnavailable instead of reporting a miss', async () => {
       const cut = readerOver({
         ...ring.client,
         read: async (cql, parameters, options) => {

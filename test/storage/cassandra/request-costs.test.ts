@@ -1,4 +1,4 @@
-/** What each request costs the ring, counted while a client library talks to a service over it. */
+/** Counts the Cassandra statements of each API request, by driving the service with the client library. */
 
 import { createHash, generateKeyPairSync, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -31,10 +31,10 @@ const AUTHORIZATION = {
   code_challenge_method: 'S256',
 };
 
-/** The members of a body, and what signs it. */
+/** The fields of a request body, plus the Authorization header. */
 type AskedFor = Readonly<Record<string, unknown>> & { readonly authorization?: string };
 
-describe('requests over a ring', () => {
+describe('request costs on Cassandra', () => {
   const ring = memoryRing();
 
   let recording: RecordingClient;
@@ -50,7 +50,7 @@ describe('requests over a ring', () => {
   });
   afterAll(() => accounts?.close());
 
-  /** What was asked of the ring for each request, the first of its kind; `note` tells requests of one route apart. */
+  /** Records the statements of the first request of each kind. `note` distinguishes requests to the same route. */
   function watchedFetch(note: { now: string }, seen: Map<string, readonly Asked[]>): typeof fetch {
     return async (input, init) => {
       const { pathname, search } = new URL(String(input));
@@ -78,7 +78,7 @@ describe('requests over a ring', () => {
     return { algorithm: 'RS', n: decimal(n), e: decimal(e) } as const;
   }
 
-  /** Waits for what a service does after it has answered. */
+  /** Waits for the background work that follows a response. */
   async function settled(): Promise<void> {
     for (let before = -1; before !== recording.count() || recording.unanswered() > 0; ) {
       before = recording.count();
@@ -87,7 +87,7 @@ describe('requests over a ring', () => {
     }
   }
 
-  /** Asks for everything that clients ask for with a password or a session. */
+  /** Sends every request that uses a password or session. */
   async function everyRequest(seen: Map<string, readonly Asked[]>): Promise<void> {
     const note = { now: '' };
     const client = clientOver(watchedFetch(note, seen));
@@ -155,11 +155,11 @@ describe('requests over a ring', () => {
     await client.login({ email, password: 'wrong' }).catch(() => undefined);
     note.now = '';
     await client.destroyAccount({ email, password: 'reset' });
-    note.now = 'of nobody';
+    note.now = 'for an unknown email';
     await client.accountExists(email);
   }
 
-  /** Asks for everything that OAuth clients ask for, and for messages between devices. */
+  /** Sends every OAuth and device message request. */
   async function everyOAuthRequest(seen: Map<string, readonly Asked[]>): Promise<void> {
     const note = { now: '' };
     const watched = watchedFetch(note, seen);
@@ -214,7 +214,7 @@ describe('requests over a ring', () => {
     await client.endOtherClients(other.sessionToken);
   }
 
-  test('every request costs the ring what the table says, and no parameter is null', async () => {
+  test('every request has the documented cost, and binds no null', async () => {
     const seen = new Map<string, readonly Asked[]>();
     await everyRequest(seen);
     await everyOAuthRequest(seen);

@@ -1,4 +1,4 @@
-/** What each request to the service costs the ring: the table that docs state, and that a test holds to what is done. */
+/** The expected Cassandra statements per API request. Tests compare this table with the service and with the docs. */
 
 import type { Cost } from '../../support/recording-client.ts';
 
@@ -11,8 +11,8 @@ const cost = (
 ): Cost => ({ reads, writes, regionalDecisions, confirmedReads, worldDecisions });
 
 /**
- * With limits on, in a region that has all that the request is about, for a client that is not blocked. What a service does after its
- * answer is counted with the request that it is done for; that an hour has events is written once an hour, and not counted.
+ * Measured with rate limits on, no replication lag, and a client that is not blocked. Includes background work after
+ * the response, and excludes the hourly write to `event_hours`.
  */
 export const REQUEST_COSTS: Readonly<Record<string, Cost>> = {
   'POST /v1/account/create': cost(11, 8, 3, 0, 1),
@@ -27,7 +27,7 @@ export const REQUEST_COSTS: Readonly<Record<string, Cost>> = {
   'GET /v1/account/profile': cost(2, 0, 0, 0, 0),
   'GET /v1/account/status?uid': cost(2, 0, 0, 0, 0),
   'POST /v1/account/status': cost(4, 0, 1, 0, 0),
-  'POST /v1/account/status, of nobody': cost(4, 0, 1, 1, 0),
+  'POST /v1/account/status, for an unknown email': cost(4, 0, 1, 1, 0),
   'POST /v1/account/login': cost(13, 2, 0, 0, 0),
   'POST /v1/account/login?keys': cost(13, 2, 1, 0, 0),
   'POST /v1/account/login, with a wrong password': cost(15, 0, 3, 1, 0),

@@ -1,4 +1,4 @@
-/** The client of a ring over a driver that does as it is told: bounds, levels, and what failures say. */
+/** Tests the Cassandra client's consistency levels, limits and errors, with a fake driver. */
 
 import { afterEach, describe, expect, test } from '@jest/globals';
 import cassandra from 'cassandra-driver';
@@ -18,7 +18,7 @@ interface Executed {
 }
 type Execute = (executed: Executed) => Promise<readonly Record<string, unknown>[]>;
 
-/** Rows as the driver makes them. */
+/** Builds a driver result set. */
 function resultOf(rows: readonly Record<string, unknown>[], { isCut = false } = {}) {
   const made = rows.map((values) => Object.assign(new Row(Object.keys(values).map((name) => ({ name }))), values));
   return { rows: made, pageState: isCut ? 'more' : null } as unknown as cassandra.types.ResultSet;
@@ -52,7 +52,7 @@ function make(execute: Execute, { requestsMax = 8, requestMsMax = 500, isCut = f
       (thrown: unknown) => thrown,
     );
     if (error instanceof StoreUnavailable) return error;
-    throw new Error(`not refused: ${error}`);
+    throw new Error(`expected StoreUnavailable, got ${error}`);
   };
   return { client, asked, told, refusal };
 }
@@ -73,7 +73,7 @@ const READ = 'SELECT uid FROM picl.sessions WHERE stored_id = ?';
 const WRITE = 'UPDATE picl.sessions USING TIMESTAMP ? SET dead_at = ? WHERE stored_id = ?';
 const DECIDE = "UPDATE picl_claims.accounts SET uid = ? WHERE normalized_email = ? IF state = 'dead'";
 
-describe('what is asked of the driver', () => {
+describe('query options', () => {
   test.each([
     ['a read', undefined, { consistency: 6, isIdempotent: true }],
     ['a read of every region', 'each-quorum', { consistency: 7, isIdempotent: false }],
@@ -81,7 +81,7 @@ describe('what is asked of the driver', () => {
     ['a serial read', 'serial', { consistency: 8, isIdempotent: false }],
     ['a serial read of this region', 'local-serial', { consistency: 9, isIdempotent: false }],
   ] as const)(
-    '%s has its level, and is sent a second time when late only where one region answers',
+    '%s has its consistency level, and is speculative only at LOCAL_QUORUM',
     async (_name, confirmed, options) => {
       const { client, asked } = make(async () => []);
       await client.read(READ, ['x'], confirmed === undefined ? undefined : { confirmed });
@@ -95,7 +95,7 @@ describe('what is asked of the driver', () => {
     expect(asked.map(({ options }) => options)).toEqual([{ prepare: true, consistency: 7, isIdempotent: false }]);
   });
 
-  test('a plain write may be sent twice, a conditional one never', async () => {
+  test('marks plain writes as idempotent, but not LWTs', async () => {
     const { client, asked } = make(async () => [{ '[applied]': true }]);
     await client.write(WRITE, [1, 2, 'x']);
     await client.decide(DECIDE, ['u', 'e'], 'world');
@@ -107,7 +107,7 @@ describe('what is asked of the driver', () => {
     ]);
   });
 
-  test('nothing is written as null: it would be a tombstone', async () => {
+  test('rejects null values, which would create tombstones', async () => {
     const { client, asked } = make(async () => []);
     await expect(client.write(WRITE, { dead_at: null })).rejects.toThrow('value dead_at must not be null');
     await expect(client.decide(DECIDE, { uid: null }, 'world')).rejects.toThrow('value uid must not be null');
@@ -115,8 +115,8 @@ describe('what is asked of the driver', () => {
   });
 });
 
-describe('what comes back', () => {
-  test('longs are numbers, uuids are text, sets are lists, what was never set is null', async () => {
+describe('results', () => {
+  test('converts longs to numbers, uuids to strings and sets to arrays, and keeps nulls', async () => {
     const id = '7f1fcc25-495e-43d5-9209-f234cf6ce0a4';
     const { client } = make(async () => [
       {
@@ -142,17 +142,17 @@ describe('what comes back', () => {
     ]);
   });
 
-  test('a long that no number can be is refused, and not rounded', async () => {
+  test('rejects a long above 2^53 instead of rounding it', async () => {
     const { client } = make(async () => [{ created_at: types.Long.fromString('9007199254740993') }]);
-    await expect(client.read(READ, ['x'])).rejects.toThrow('column created_at must be a whole number below 2^53');
+    await expect(client.read(READ, ['x'])).rejects.toThrow('column created_at must be an integer below 2^53');
   });
 
-  test('an answer that was cut is an error, and not taken for the whole', async () => {
+  test('rejects a truncated result', async () => {
     const { client } = make(async () => [{ uid: 'a' }], { isCut: true });
     await expect(client.read(READ, ['x'])).rejects.toThrow(RangeError);
   });
 
-  test('a conditional write that was not applied brings what stands there, or that nothing does', async () => {
+  test('returns the current row, if any, for an LWT that was not applied', async () => {
     const rows = [{ '[applied]': false, state: 'live' }, { '[applied]': false }, { '[applied]': true }];
     const { client } = make(async () => rows.splice(0, 1));
     expect(await client.decide(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: false, row: { state: 'live' } });
@@ -162,7 +162,7 @@ describe('what comes back', () => {
 });
 
 describe('bounds', () => {
-  test('beyond the requests in flight the answer comes at once, and says so', async () => {
+  test('rejects requests beyond the in-flight limit immediately', async () => {
     const { client, asked, told, refusal } = make(never);
     for (let request = 0; request < 8; request += 1) client.read(READ, ['x']).catch(() => undefined);
     const refused = await refusal(client.write(WRITE, [1, 2, 'x']));
@@ -170,7 +170,7 @@ describe('bounds', () => {
     expect([refused.outcomeUnknown, asked.length, told]).toEqual([false, 8, ['busy']]);
   });
 
-  test('of what all regions take part in, a quarter is in flight at most, and leaves room for the rest', async () => {
+  test('limits cross-region requests to a quarter of the total', async () => {
     const { client, asked, refusal } = make(never);
     client.decide(DECIDE, ['u', 'e'], 'world').catch(() => undefined);
     client.read(READ, ['x'], { confirmed: 'each-quorum' }).catch(() => undefined);
@@ -181,26 +181,26 @@ describe('bounds', () => {
     expect(asked).toHaveLength(4);
   });
 
-  test('what has ended makes room, however it ended', async () => {
+  test('frees the slot of a failed request', async () => {
     const { client, asked } = make(failing(response(0x1100)), { requestsMax: 1 });
     for (let request = 0; request < 5; request += 1)
       await expect(client.write(WRITE, [1, 2, 'x'])).rejects.toThrow(StoreUnavailable);
     expect(asked).toHaveLength(5);
   });
 
-  test('a driver that answers nothing is waited for no longer than a request may take, and keeps its place in the count', async () => {
+  test('times out a hung request, which still counts as in flight', async () => {
     const { client, refusal } = make(never, { requestsMax: 1, requestMsMax: 50 });
     const refused = await refusal(client.write(WRITE, [1, 2, 'x']));
     expect([describeRingFault(refused)?.kind, refused.outcomeUnknown]).toEqual(['slow', true]);
     expect(describeRingFault(await refusal(client.read(READ, ['x'])))?.kind).toBe('busy');
   });
 
-  test('closed, it waits for what is in flight, takes nothing new, and ends the driver', async () => {
+  test('close rejects new requests, drains the pending ones and shuts down the driver', async () => {
     const { promise, resolve } = Promise.withResolvers<readonly Record<string, unknown>[]>();
     const { client, told, refusal } = make(() => promise);
     const reading = client.read(READ, ['x']);
     const closing = client.close();
-    expect((await refusal(client.read(READ, ['x']))).message).toBe('the ring is closed');
+    expect((await refusal(client.read(READ, ['x']))).message).toBe('the Cassandra client is closed');
     expect(told).toEqual([]);
     resolve([{ uid: 'a' }]);
     expect(await reading).toEqual([{ uid: 'a' }]);
@@ -214,18 +214,18 @@ describe('failures', () => {
   const late = new errors.OperationTimedOutError('10.0.0.1 did not answer', '10.0.0.1:9042');
 
   test.each([
-    ['too few nodes to decide', response(0x1000, { consistencies: 8, required: 4, alive: 3 }), 'other-region', false],
-    ['too few nodes to store', response(0x1000, { consistencies: 6, required: 2, alive: 1 }), 'half-up', true],
+    ['no quorum for Paxos', response(0x1000, { consistencies: 8, required: 4, alive: 3 }), 'other-region', false],
+    ['no quorum for the commit', response(0x1000, { consistencies: 6, required: 2, alive: 1 }), 'half-up', true],
     ['a write timeout', response(0x1100, { consistencies: 8 }), 'other-region', true],
     ['a write timeout of this region', response(0x1100, { consistencies: 9 }), 'slow', true],
-    ['a read timeout while deciding', response(0x1200, { consistencies: 8 }), 'other-region', true],
+    ['a read timeout during Paxos', response(0x1200, { consistencies: 8 }), 'other-region', true],
     ['a write failure', response(0x1500, { consistencies: 8 }), 'slow', true],
-    ['an overloaded ring', response(0x1001), 'busy', true],
-    ['a ring node that starts', response(0x1002), 'slow', false],
-    ['no right', response(0x2100), 'rights', false],
-    ['no answer', late, 'slow', true],
-    ['a connection that ended', socketClosed(), 'slow', true],
-    ['a connection that ended before', socketClosed({ requestNotWritten: true }), 'slow', false],
+    ['an overloaded cluster', response(0x1001), 'busy', true],
+    ['a bootstrapping node', response(0x1002), 'slow', false],
+    ['a missing permission', response(0x2100), 'rights', false],
+    ['no response', late, 'slow', true],
+    ['a connection that closed after sending', socketClosed(), 'slow', true],
+    ['a connection that closed before sending', socketClosed({ requestNotWritten: true }), 'slow', false],
     ['no node', noNode({}), 'unreachable', false],
     ['no node that is up', noNode({ '10.0.0.1:9042': 'Host considered as DOWN' }), 'unreachable', false],
     [
@@ -235,35 +235,32 @@ describe('failures', () => {
       false,
     ],
     ['no node after one was lost', noNode({ '10.0.0.1:9042': socketClosed() }), 'unreachable', true],
-    ['no node after one was late', noNode({ '10.0.0.1:9042': late }), 'unreachable', true],
-  ] as const)(
-    '%s: a conditional write says whether it may have happened',
-    async (_name, error, kind, outcomeUnknown) => {
-      const { client, told, refusal } = make(failing(error));
-      const refused = await refusal(client.decide(DECIDE, ['u', 'e'], 'world'));
-      expect({ kind: describeRingFault(refused)?.kind, outcomeUnknown: refused.outcomeUnknown }).toEqual({
-        kind,
-        outcomeUnknown,
-      });
-      expect(told).toEqual([kind]);
-      // Many requests fail for one reason: none carries it whole.
-      expect(refused.cause).toBeUndefined();
-    },
-  );
+    ['no node after one timed out', noNode({ '10.0.0.1:9042': late }), 'unreachable', true],
+  ] as const)('%s: an LWT reports whether it may have been applied', async (_name, error, kind, outcomeUnknown) => {
+    const { client, told, refusal } = make(failing(error));
+    const refused = await refusal(client.decide(DECIDE, ['u', 'e'], 'world'));
+    expect({ kind: describeRingFault(refused)?.kind, outcomeUnknown: refused.outcomeUnknown }).toEqual({
+      kind,
+      outcomeUnknown,
+    });
+    expect(told).toEqual([kind]);
+    // The cause is logged once instead of being attached to every error.
+    expect(refused.cause).toBeUndefined();
+  });
 
-  test('a plain write for which too few nodes are up has not happened; one that timed out may have', async () => {
+  test('a plain write has an unknown outcome after a timeout, but not after Unavailable', async () => {
     const lacking = make(failing(response(0x1000, { consistencies: 6, required: 2, alive: 1 })));
     expect((await lacking.refusal(lacking.client.write(WRITE, [1, 2, 'x']))).outcomeUnknown).toBe(false);
     const timedOut = make(failing(response(0x1100, { consistencies: 6 })));
     expect((await timedOut.refusal(timedOut.client.write(WRITE, [1, 2, 'x']))).outcomeUnknown).toBe(true);
   });
 
-  test('a read leaves nothing unknown', async () => {
+  test('a failed read never has an unknown outcome', async () => {
     const { client, refusal } = make(failing(late));
     expect((await refusal(client.read(READ, ['x']))).outcomeUnknown).toBe(false);
   });
 
-  test('a confirmed read whose connection ended is asked once more, and no other failure is', async () => {
+  test('retries a confirmation read once, and only after a closed connection', async () => {
     const lost = [socketClosed()];
     const one = make(async () => {
       const error = lost.pop();
@@ -283,10 +280,10 @@ describe('failures', () => {
   });
 
   test.each([
-    ['a statement that is none', response(0x2000)],
-    ['a table that is not there', response(0x2200)],
+    ['a syntax error', response(0x2000)],
+    ['an unknown table', response(0x2200)],
     ['a value of the wrong type', new TypeError('Not a valid bigint')],
-  ])('%s is a mistake of ours and no fault of the ring', async (_name, error) => {
+  ])('rethrows %s as a programming error', async (_name, error) => {
     const { client, told } = make(failing(error));
     await expect(client.read(READ, ['x'])).rejects.toBe(error);
     expect(told).toEqual([]);

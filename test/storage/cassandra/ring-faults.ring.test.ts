@@ -1,4 +1,4 @@
-/** A service's client while ring nodes are frozen and killed, while regions are cut from each other, and while one is fenced. */
+/** Tests the client on real Cassandra with paused and killed nodes, full disks, partitions and fences. */
 
 import { randomBytes } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -18,9 +18,9 @@ import { SILENT } from '../../support/store-fixture.ts';
 
 const HERE = 'us-east-1';
 const THERE = 'us-west-2';
-/** Six ring nodes and the tests share two cores. */
+/** Generous, because six Cassandra nodes and the tests share two cores. */
 const REQUEST_MS_MAX = 5000;
-/** So many that each node of both regions has some to coordinate. */
+/** Enough writes that every node coordinates some. */
 const WRITES_TO_ALL = 60;
 const TEST_MS_MAX = 600_000;
 const REQUESTER = { clientAddress: '192.0.2.1' };
@@ -34,10 +34,10 @@ const FENCE =
   "INSERT INTO picl.fences (scope, region, fenced, at, reason) VALUES ('all', ?, ?, ?, 'a test') USING TIMESTAMP ?";
 const READ_FENCE = "SELECT fenced FROM picl.fences WHERE scope = 'all' AND region = ?";
 
-describeRing('a client of a ring that is disturbed', () => {
+describeRing('the Cassandra client under faults', () => {
   let ring: Ring;
   let client: RingClient;
-  /** Of the other region. */
+  /** A client in the other region. */
   let other: RingClient;
   let confirmations: Confirmations;
   let settings: ReturnType<Ring['settings']>;
@@ -74,7 +74,7 @@ describeRing('a client of a ring that is disturbed', () => {
   };
 
   test(
-    'one ring node of three that stands still holds up no read and no plain write',
+    'reads and plain writes continue while one of three nodes is paused',
     async () => {
       const [node] = nodesHere();
       if (node === undefined) throw new RangeError('no node');
@@ -91,11 +91,11 @@ describeRing('a client of a ring that is disturbed', () => {
   );
 
   test(
-    'writes that nodes refuse since the disk of one is full, in whatever region, wait and are no mistake of ours',
+    'a full disk in any region makes writes unavailable until it has space again',
     async () => {
       const full = ring.nodes.find(({ dataCentre }) => dataCentre === THERE);
       if (full === undefined) throw new RangeError('no node');
-      // Each node hears of it at a time of its own, and any of them may be asked.
+      // Nodes learn of the full disk at different times, and any of them may coordinate.
       const refused = async () => {
         const writes = Array.from({ length: WRITES_TO_ALL }, (_, number) => {
           const region = number % 2 === 0 ? client : other;
@@ -117,7 +117,7 @@ describeRing('a client of a ring that is disturbed', () => {
   );
 
   test(
-    'cut regions go on alone, and what needs both is refused with its cause',
+    'during a partition, local requests succeed and cross-region requests fail with the cause',
     async () => {
       await ring.cut(HERE, THERE);
       try {
@@ -126,7 +126,7 @@ describeRing('a client of a ring that is disturbed', () => {
         expect(claimed.kind).toMatch(/^(other-region|slow)$/);
         expect((await refusalOf(confirmations.rows(READ, ['none'], REQUESTER))).outcomeUnknown).toBe(false);
         await refusalOf(confirmations.claims(READ_CLAIM, ['none'], REQUESTER));
-        // Once the ring nodes have noticed, a conditional write is refused before it is begun.
+        // Once the nodes detect the partition, an LWT fails before it is proposed.
         await until(async () => {
           const { kind, outcomeUnknown } = await refusalOf(client.decide(CLAIM, ['a', newId()], 'world'));
           return kind === 'other-region' && !outcomeUnknown;
@@ -146,7 +146,7 @@ describeRing('a client of a ring that is disturbed', () => {
         await client.write(FENCE, [THERE, false, Date.now(), client.timestamp()]);
       }
       await ring.together();
-      // The fence and its end come there late, one after the other.
+      // The fence and the unfence replicate late, so wait for the second.
       await until(() =>
         other.read(READ_FENCE, [THERE]).then(
           ([row]) => row?.['fenced'] === false,
@@ -159,7 +159,7 @@ describeRing('a client of a ring that is disturbed', () => {
   );
 
   test(
-    'the services of a region that is fenced refuse everything, and serve again when it is not',
+    'a fenced region rejects all requests until it is unfenced',
     async () => {
       try {
         await other.write(FENCE, [HERE, true, Date.now(), other.timestamp()]);
@@ -187,14 +187,14 @@ describeRing('a client of a ring that is disturbed', () => {
   );
 
   test(
-    'a killed ring node costs what was under way at most; of a second one the fault is told; both back, the same client goes on',
+    'survives one killed node, reports lost quorum after a second, and recovers when both restart',
     async () => {
       const [first, second] = nodesHere();
       if (first === undefined || second === undefined) throw new RangeError('no node');
       const random = createRandom(SEED);
       const asking = Array.from({ length: 100 }, () => wait(random.below(1000)).then(writeAndRead));
       await ring.kill(first);
-      // A coordinator may have waited for the killed one's answer until its own time was up: refused, and never wrong.
+      // A coordinator may time out waiting for the killed node. Requests may fail, but never return wrong data.
       for (const asked of await Promise.allSettled(asking))
         if (asked.status === 'rejected') expect(asked.reason).toBeInstanceOf(StoreUnavailable);
       await until(async () => {

@@ -1,4 +1,4 @@
-/** Stores over the client of a ring, real or in memory: each has a feed and counters of its own, and may have a client that is watched. */
+/** Creates test stores on a real or simulated Cassandra client. Each store gets a separate feed and counters. */
 
 import { randomBytes } from 'node:crypto';
 import { type Confirmations, createConfirmations } from '../../../app/storage/cassandra/confirmation.ts';
@@ -14,17 +14,20 @@ import { simulatedRing } from './simulated-ring.ts';
 const STEP_MS_MAX = 60_000;
 const TWO_MINUTES_MS = 120_000;
 
-/** What stores are made over. */
+/** A real or simulated cluster. */
 interface StoreRing {
   readonly client: RingClient;
 }
 
-/** A ring in memory whose feeds can be read at once. */
+/** Creates a simulated cluster whose events are readable immediately. */
 export function memoryRing(): StoreRing {
   return { client: withFastClock(simulatedRing()) };
 }
 
-/** By whose clock each look at it is two minutes after the one before: what is written can be read from the feed at once, pending or not. */
+/**
+ * Advances the cluster's time by two minutes on each read of it, which skips the feed's visibility delay and pending
+ * timeout.
+ */
 export function withFastClock(client: RingClient): RingClient {
   let looks = 0;
   return {
@@ -38,7 +41,7 @@ export function withFastClock(client: RingClient): RingClient {
   };
 }
 
-/** As a service has them, and without end: no test is about their bounds. */
+/** Creates confirmations with limits too high to affect tests. */
 export function confirmationsOf(client: Pick<RingClient, 'read' | 'dataCentres'>): Confirmations {
   return createConfirmations({
     client,
@@ -51,9 +54,9 @@ export function confirmationsOf(client: Pick<RingClient, 'read' | 'dataCentres'>
 }
 
 interface RingStoreOptions {
-  /** Stands between the store and the ring. */
+  /** Replaces the cluster's client, for example with a wrapper. */
   readonly client?: RingClient;
-  /** Whose counters and events it has. @default one of its own */
+  /** The region of the counters and events. @default a unique name */
   readonly region?: string;
   readonly now?: () => number;
   readonly stepMsMax?: number;
@@ -84,7 +87,7 @@ export function backingOver(ring: StoreRing, options: RingStoreOptions = {}): St
   return { store, reader, close };
 }
 
-/** The client that all tests share, which none of them closes for the others. */
+/** Wraps the shared client, so that closing one store does not affect other tests. */
 function closable(client: RingClient): RingClient {
   let isClosed = false;
   const refuse = () => {

@@ -1,4 +1,4 @@
-/** A service's login to the ring follows its secret, also when the ring lags behind. */
+/** Tests that a service reloads its Cassandra credentials during a rotation. */
 
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -43,7 +43,7 @@ function open(): Promise<RoleLogin> {
   return openRoleLogin({ driver, reference: `file:${join(folder, 'webhead.json')}`, log, now: () => now });
 }
 
-/** What a new connection to a ring node sends. */
+/** Returns the credentials that a new connection would send. */
 function sent({ provider }: RoleLogin, endpoint = NODE): string {
   let text = '';
   provider.newAuthenticator(endpoint, '').initialResponse((_error: unknown, token: Buffer) => {
@@ -52,7 +52,7 @@ function sent({ provider }: RoleLogin, endpoint = NODE): string {
   return text;
 }
 
-test('a login that the ring does not know yet gives way to the one before, and comes back once the ring knows it', async () => {
+test('falls back to the previous password until Cassandra has the new one', async () => {
   await writePrevious('old');
   await write('new');
   const login = await open();
@@ -65,12 +65,12 @@ test('a login that the ring does not know yet gives way to the one before, and c
   expect(await login.edition()).toBe(2);
   expect(sent(login)).toBe('webhead new');
   expect(lines).toEqual([
-    'the ring does not know the newest login of its secret: the one before is tried',
-    'the ring refuses the login before: the newest one of its secret is tried',
+    'Cassandra rejected the newest credentials: trying the previous version of the secret',
+    'Cassandra rejected the previous credentials: trying the newest version of the secret',
   ]);
 });
 
-test('a running service takes up a password that replaced its own', async () => {
+test('picks up a rotated password after a rejection', async () => {
   await write('old');
   const login = await open();
   expect(sent(login)).toBe('webhead old');
@@ -82,7 +82,7 @@ test('a running service takes up a password that replaced its own', async () => 
   expect(sent(login)).toBe('webhead new');
 });
 
-test('of several ring nodes that refuse one login, the first alone changes it', async () => {
+test('switches only once when several nodes reject the same password', async () => {
   await writePrevious('old');
   await write('new');
   const login = await open();
@@ -95,7 +95,7 @@ test('of several ring nodes that refuse one login, the first alone changes it', 
   expect(sent(login)).toBe('webhead old');
 });
 
-test('a ring that cannot check logins, or refuses the only one there is, changes nothing', async () => {
+test('keeps the credentials if authentication is unavailable or there is no alternative', async () => {
   await write('only');
   const login = await open();
   sent(login);
@@ -105,7 +105,7 @@ test('a ring that cannot check logins, or refuses the only one there is, changes
   expect(lines).toEqual([]);
 });
 
-test('a certificate of an unknown authority has the authorities read again', async () => {
+test('reloads the CA after an untrusted certificate', async () => {
   await write('password');
   const login = await open();
   await write('password', { by: 'first and second' });
@@ -115,7 +115,7 @@ test('a certificate of an unknown authority has the authorities read again', asy
   expect(login.authorities()).toBe(authority('first and second'));
 });
 
-test('a secret that cannot be read again leaves the login as it is, and is told', async () => {
+test('keeps the credentials and logs an error if the secret cannot be reloaded', async () => {
   await write('password');
   const login = await open();
   await rm(join(folder, 'webhead.json'));
@@ -123,5 +123,5 @@ test('a secret that cannot be read again leaves the login as it is, and is told'
   login.failed(NODE, REFUSED);
   expect(await login.edition()).toBe(0);
   expect(sent(login)).toBe('webhead password');
-  expect(lines).toEqual(["the ring's login cannot be read again: the last known one is used"]);
+  expect(lines).toEqual(['cannot reload the Cassandra secret: using the last known credentials']);
 });

@@ -1,4 +1,4 @@
-/** Waiting for one schema in the whole ring, beside nodes that are busy with what changed it. */
+/** Tests waiting for schema agreement when a node is slow. */
 
 import { expect, test } from '@jest/globals';
 import { awaitAgreement, SchemaDisagreement } from '../../../app/storage/cassandra/schema-agreement.ts';
@@ -6,7 +6,7 @@ import { StoreUnavailable } from '../../../app/storage/errors.ts';
 
 const ADDRESS = '10.0.0.1';
 
-/** A ring of one node whose first answers do not come in time. @param late how many of them */
+/** Simulates a one-node cluster whose first `late` reads time out. */
 function ringThatIsLate(late: number) {
   let time = 0;
   let asked = 0;
@@ -21,12 +21,12 @@ function ringThatIsLate(late: number) {
   return { client: { read }, parts: { nodes: [ADDRESS], now: () => time, sleep, waitMsMax: 1000 } };
 }
 
-test('a ring node that answers late is asked again', async () => {
+test('retries after a timeout', async () => {
   const { client, parts } = ringThatIsLate(3);
   await expect(awaitAgreement(client, parts)).resolves.toBeUndefined();
 });
 
-test('one that never answers ends the wait in time, and is told of', async () => {
+test('fails with the last error if the node never responds', async () => {
   const { client, parts } = ringThatIsLate(Number.POSITIVE_INFINITY);
   await expect(awaitAgreement(client, parts)).rejects.toThrow(SchemaDisagreement);
   await expect(awaitAgreement(client, parts)).rejects.toThrow('a ring node did not answer in time');

@@ -1,4 +1,4 @@
-/** Who has a copy of a ring node's whole disk has no usable token, no verifier, no key and no code of anybody. */
+/** Tests that a copy of a Cassandra node's disk contains no usable token, verifier, key or code. */
 
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,17 +12,17 @@ import { liveWholeLife, secretsIn } from '../../support/whole-life.ts';
 import { backingOver } from './ring-store.ts';
 import { useSharedRing } from './shared-ring.ts';
 
-/** A table of Cassandra's own that holds what conditional writes propose. */
+/** The system table that holds Paxos proposals. */
 const PROPOSALS = { keyspace: 'system', table: 'paxos' };
 const DUMP_MS_MAX = 300_000;
 
-describeRing('a snapshot of the disk of a ring node', () => {
+describeRing("a snapshot of a Cassandra node's disk", () => {
   const shared = useSharedRing();
 
-  /** Tables, unpacked, and beside them the node's logs, which are not packed. */
+  /** Reads the node's decompressed SSTables, commit logs and hints. */
   const dumpOf = async (node: RingNode) => {
     const folder = shared.ring.folderOf(node);
-    // First, since what is in tables is soon in no log any more.
+    // Read the logs first, because the snapshot's flush lets Cassandra discard them.
     const logs = await readLogs(folder);
     const snapshot = `stolen-${Date.now()}`;
     await takeSnapshot(node, snapshot, ['picl', 'picl_claims', PROPOSALS.keyspace]);
@@ -35,18 +35,18 @@ describeRing('a snapshot of the disk of a ring node', () => {
   };
 
   test(
-    'gives none of the secrets of an account: not in its tables, its proposals or its logs',
+    'contains no account secrets in SSTables, Paxos state or commit logs',
     async () => {
       const fixture = await openStoreFixture({ backing: backingOver(shared) });
       const email = `Somebody-${Date.now()}@Example.org`;
       const { secrets, uid } = await liveWholeLife(fixture, email);
       expect(secrets.size).toBeGreaterThan(40);
       const [node] = shared.ring.nodes;
-      if (node === undefined) throw new Error('a ring has nodes');
+      if (node === undefined) throw new Error('the cluster has no nodes');
       const { tables, unpacked, logs } = await dumpOf(node);
       for (const table of ['accounts', 'sessions', 'one_time_tokens', 'paxos'])
         expect(tables.filter((file) => file.includes(`/${table}-`))).not.toEqual([]);
-      // What is there by right is found in the tables, so that their unpacking and the search can be believed.
+      // Positive control: plaintext values must be found, which shows that decompression and matching work.
       const byRight = new Map([
         ['e-mail', Buffer.from(email)],
         ['uid', Buffer.from(uid)],
@@ -59,7 +59,7 @@ describeRing('a snapshot of the disk of a ring node', () => {
   );
 });
 
-/** Commit logs and hints, but those that end meanwhile. */
+/** Reads commit logs and hints, skipping files that are deleted meanwhile. */
 async function readLogs(folder: string): Promise<readonly Buffer[]> {
   const files = await readdir(folder, { recursive: true });
   const logs = files.filter((file) => /(?:commitlog|hints)\/[^/]+\.(?:log|hints)$/.test(file));

@@ -1,4 +1,4 @@
-/** Which device has a session: also when a writer died half-way, in another region's sight, and long after. */
+/** Tests attaching sessions to devices, with writer crashes and replication lag. */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
@@ -10,7 +10,7 @@ import { accountOf, BIRTH, deviceOf, freshRecords, passwordOf, sessionOf } from 
 import { behindClient, faultyClient } from './faulty-client.ts';
 import { memoryRing, storeOver } from './ring-store.ts';
 
-describe('which device has a session', () => {
+describe('session and device attachment', () => {
   const ring = memoryRing();
 
   let store: AccountStore;
@@ -32,7 +32,7 @@ describe('which device has a session', () => {
     return born;
   }
 
-  /** A registration by a writer that dies before this statement. */
+  /** Starts a registration that fails at the given statement. */
   async function registerHalf(number: number, statement: StatementName): Promise<void> {
     const client = faultyClient(ring.client, { [statement]: ['refused'] });
     const { store: dying } = storeOver(ring, { client, now: () => now });
@@ -43,7 +43,7 @@ describe('which device has a session', () => {
   const die = { deadAt: BIRTH + 1 };
 
   test.each([['writeDevice'], ['pointSession']] as const)(
-    'a session claimed by a writer that died before %s is taken over after ten seconds, and not before',
+    'takes over a claim ten seconds after its writer crashed before %s',
     async (statement) => {
       await registerHalf(1, statement);
       const held = { outcome: 'session-has-device', deviceId: deviceOf(1, session).id };
@@ -55,7 +55,7 @@ describe('which device has a session', () => {
     },
   );
 
-  test('of parallel writers that take over an abandoned session exactly one does', async () => {
+  test('lets exactly one concurrent writer take over an abandoned claim', async () => {
     await registerHalf(0, 'writeDevice');
     now += 10_001;
     const answers = await Promise.all([1, 2, 3, 4, 5].map((number) => store.registerDevice(deviceOf(number, session))));
@@ -65,7 +65,7 @@ describe('which device has a session', () => {
   });
 
   test.each([['readDevice'], ['readSessionWithTimes']] as const)(
-    'a session whose holder is whole is not taken over by a region that is behind with %s',
+    'does not take over a valid attachment when %s is stale',
     async (behind) => {
       await store.registerDevice(deviceOf(1, session));
       now += 3_600_000;
@@ -78,7 +78,7 @@ describe('which device has a session', () => {
     },
   );
 
-  test('a device is destroyed once also where the record of who has its session has not arrived, or has ended', async () => {
+  test('destroys a device exactly once even if its session_devices row is missing', async () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
     await ring.client.decide(
@@ -91,12 +91,12 @@ describe('which device has a session', () => {
     expect(answers.sort()).toEqual(['destroyed', 'unknown-device', 'unknown-device']);
   });
 
-  test('a session whose device was destroyed takes no other', async () => {
+  test('rejects a new device on a session whose device was destroyed', async () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
     const before = await ring.client.read(STATEMENTS.readSessionWithTimes, [session.storedId]);
     await store.killDevice(device, die);
-    // By a writer that has not heard of the session's death.
+    // This writer has not seen the revocation.
     const client = {
       ...ring.client,
       read: async (...asked: Parameters<typeof ring.client.read>) =>
@@ -107,7 +107,7 @@ describe('which device has a session', () => {
     expect(await names()).toEqual([]);
   });
 
-  test('a device that moved leaves its session free, and a move that stopped half-way leaves it free after ten seconds', async () => {
+  test('frees the old session ten seconds after an interrupted move', async () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
     const second = await createSession(2);
@@ -122,7 +122,7 @@ describe('which device has a session', () => {
     expect(await names()).toEqual(['moved', 'device 3']);
   });
 
-  /** A store of a region in which a row is still as it is now. Confirmed reads, and decisions, know all. */
+  /** Creates a store whose local copy of one row is frozen. Confirmation reads and LWTs are unaffected. */
   async function storeBehind(statement: StatementName, ...keys: readonly string[]): Promise<AccountStore> {
     const before = await ring.client.read(STATEMENTS[statement], keys);
     const read: typeof ring.client.read = async (cql, parameters, options) =>
@@ -132,7 +132,7 @@ describe('which device has a session', () => {
     return storeOver(ring, { client: { ...ring.client, read } }).store;
   }
 
-  test('a device is changed and destroyed also where its session does not tell of it yet', async () => {
+  test('updates and destroys a device although its session row is stale', async () => {
     const behind = await storeBehind('readSessionWithTimes', session.storedId);
     const device = deviceOf(1, session);
     await store.registerDevice(device);
@@ -141,7 +141,7 @@ describe('which device has a session', () => {
     expect(await behind.killDevice(device, die)).toBe('destroyed');
   });
 
-  test('a device that moved is changed also where it seems to be on its old session, which has let go of it', async () => {
+  test('updates a moved device although its own row is stale', async () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
     const behind = await storeBehind('readDevice', device.uid, device.id);
@@ -151,7 +151,7 @@ describe('which device has a session', () => {
     expect(await names()).toEqual(['changed']);
   });
 
-  test('while other regions cannot be asked, a device that was destroyed is refused, and one that may be theirs is not', async () => {
+  test('during a partition, reports a destroyed device as unknown and a missing one as unavailable', async () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
     await store.killDevice(device, die);
@@ -164,7 +164,7 @@ describe('which device has a session', () => {
     await expect(cut.killDevice(deviceOf(2, session), die)).rejects.toThrow(StoreUnavailable);
   });
 
-  test('a device of an older generation is neither listed, nor changed, nor destroyed', async () => {
+  test('ignores devices of an older generation', async () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
     const password = passwordOf(1, BIRTH + 1);
@@ -174,7 +174,7 @@ describe('which device has a session', () => {
     expect(await store.updateDevice({ ...device, name: 'changed' })).toEqual({ outcome: 'unknown-device' });
   });
 
-  test('rows of dead devices are cleared away by the next registration', async () => {
+  test('deletes the rows of destroyed devices at the next registration', async () => {
     for (const number of [1, 2]) {
       const device = deviceOf(number, await createSession(10 + number));
       await store.registerDevice(device);

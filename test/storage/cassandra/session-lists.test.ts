@@ -1,4 +1,4 @@
-/** Sessions that died do not keep those that live out of their account's list. */
+/** Tests that revoked sessions do not crowd live ones out of an account's session list. */
 
 import { beforeEach, expect, test } from '@jest/globals';
 import { markSessionDead } from '../../../app/storage/cassandra/session-steps.ts';
@@ -26,7 +26,7 @@ const signIn = async (number: number): Promise<SessionRecord> => {
   return session;
 };
 
-test('the session of a device that is destroyed leaves the list', async () => {
+test("removes a destroyed device's session from the list", async () => {
   const [living, dying] = [await signIn(1), await signIn(2)];
   const device = deviceOf(1, dying);
   await store.registerDevice(device);
@@ -35,7 +35,7 @@ test('the session of a device that is destroyed leaves the list', async () => {
   expect(rows.map((row) => row['stored_id'])).toEqual([living.storedId]);
 });
 
-test('a session is listed behind more dead ones than a list has places', async () => {
+test('lists a live session behind more than SESSIONS_MAX revoked ones', async () => {
   const living = await signIn(0);
   for (let number = 1; number <= SESSIONS_MAX + 1; number += 1)
     await markSessionDead(client, (await signIn(number)).storedId, die.deadAt);

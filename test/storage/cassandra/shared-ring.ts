@@ -1,4 +1,4 @@
-/** The run's ring for a file of tests about the store: a dbwriter's client of one region, patient with a busy machine. */
+/** Gives store tests a dbwriter client on the shared Cassandra cluster, with timeouts and retries for a loaded host. */
 
 import { afterAll, beforeAll, jest } from '@jest/globals';
 import { openRing } from '../../../app/storage/cassandra/open-ring.ts';
@@ -9,10 +9,10 @@ import { withRetries } from '../../../tools/prove/workload/with-retries.ts';
 import { SILENT } from '../../support/store-fixture.ts';
 import { withFastClock } from './ring-store.ts';
 
-/** Six ring nodes and the tests share two cores: what is late there is not gone. */
+/** Generous, because six Cassandra nodes and the tests share two cores. */
 const REQUEST_MS_MAX = 10_000;
 const TEST_MS_MAX = 180_000;
-/** A read at SERIAL that meets conditional writes may lose to them more than once. */
+/** A SERIAL read can fail repeatedly under Paxos contention. */
 const READS_MAX = 5;
 
 interface SharedRing {
@@ -21,8 +21,8 @@ interface SharedRing {
 }
 
 /**
- * The ring for the tests of a `describeRing` block, in whose body this is called: a dbwriter's client of one region,
- * opened before the block's tests and given back after them.
+ * Call inside a `describeRing` block. Acquires the cluster and connects before the block's tests, and releases it after
+ * them.
  */
 export function useSharedRing(): SharedRing {
   jest.setTimeout(TEST_MS_MAX);

@@ -1,4 +1,4 @@
-/** Sign-ups in a region that has not heard of an address: other regions are asked when the claim is refused, and races stay decided. */
+/** Tests sign-ups in a region to which an existing account has not yet replicated. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { CommandInput } from '../../../app/storage/commands/table.ts';
@@ -12,7 +12,7 @@ const MINUTE_MS = 60_000;
 
 describe('a sign-up', () => {
   let recording: RecordingClient;
-  /** Of a region that knows all, and of one to which no account has come yet. */
+  /** `there` is up to date; `here` has received no accounts yet. */
   let there: StoreFixture;
   let here: StoreFixture;
   beforeEach(async () => {
@@ -31,41 +31,41 @@ describe('a sign-up', () => {
   const ownerOf = (email: string) => there.reader.accountByEmail(email, CONTEXT);
   const askedEverywhere = () => recording.take().filter(({ how }) => how === 'confirmed-read').length;
 
-  test('of a new address asks all regions for nothing but its claim', async () => {
+  test('with a new email needs no confirmation read', async () => {
     expect((await signUp(here)).outcome).toBe('created');
     expect(askedEverywhere()).toBe(0);
   });
 
-  test('replaces an unverified account of which the region has not heard', async () => {
+  test('replaces an unverified account that has not replicated yet', async () => {
     await signUp(there);
-    // Who got no answer tries again at once.
+    // A client that got no response retries promptly.
     here.clock.now += 1001;
     const created = await signUp(here);
     expect(created).toMatchObject({ outcome: 'created', uid: (await ownerOf(EMAIL))?.uid });
     expect(askedEverywhere()).toBeGreaterThan(0);
   });
 
-  test('is refused for a verified account of which the region has not heard', async () => {
+  test('is rejected for a verified account that has not replicated yet', async () => {
     const { uid } = { uid: '', ...(await signUp(there, { preVerified: true })) };
     here.clock.now += MINUTE_MS;
     expect((await signUp(here)).outcome).toBe('email-taken');
     expect((await ownerOf(EMAIL))?.uid).toBe(uid);
   });
 
-  test('does not replace one that was made in another region at the same moment', async () => {
+  test('does not replace an account that another region created concurrently', async () => {
     const { uid } = { uid: '', ...(await signUp(there)) };
     here.clock.now += 1000;
     expect((await signUp(here)).outcome).toBe('email-taken');
     expect((await ownerOf(EMAIL))?.uid).toBe(uid);
   });
 
-  test('makes one account of two at one moment', async () => {
+  test('creates one account for two concurrent requests', async () => {
     const both = await Promise.all([signUp(there), signUp(there)]);
     expect(both.map(({ outcome }) => outcome).sort()).toEqual(['created', 'email-taken']);
   });
 
-  test('is refused when the address has an account under another spelling, of which the region has not heard', async () => {
-    // As accounts stand that were claimed before addresses had one normal form.
+  test('is rejected for an unreplicated account under another spelling of the email', async () => {
+    // A legacy key, from before emails were normalized.
     const older = 'me@bücher.example';
     const { uid } = { uid: '', ...(await signUp(there, { preVerified: true })) };
     const account = await there.store.sealedAccountByUid(uid, CONTEXT);

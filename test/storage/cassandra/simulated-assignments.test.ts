@@ -1,4 +1,4 @@
-/** The ring's users of services over a ring in memory: quick, and on every machine. */
+/** Tests user assignments on simulated Cassandra. */
 
 import { describe, expect, jest, test } from '@jest/globals';
 import type { AssignmentStore } from '../../../app/storage/assignment-ports.ts';
@@ -22,12 +22,12 @@ const openStore = (ring: RingClient, now = Date.now) =>
     sessionIdleMs: 1000,
   });
 
-describeAssignments('the store of a simulated ring', async () => ({
+describeAssignments('simulated Cassandra', async () => ({
   store: openStore(client),
   close: async () => undefined,
 }));
 
-test('a token server lets go of a revoked node within five seconds', async () => {
+test('a token server stops using a revoked node within five seconds', async () => {
   const [store, reader] = [openStore(client), createCassandraAssignmentReader({ client, now: Date.now })];
   const user = { service: 'sync-1.5', email: 'revoked@accounts.example' };
   const node = 'https://revoked.example.org';
@@ -47,7 +47,7 @@ test('a token server lets go of a revoked node within five seconds', async () =>
   }
 });
 
-test('a region that has not heard of a new node yet takes nobody off it', async () => {
+test('a stale node list does not unassign the users of a new node', async () => {
   const [store, elsewhere] = [openStore(client), openStore(client)];
   const user = { service: 'sync-1.5', email: 'early@accounts.example' };
   const node = 'https://new.example.org';
@@ -66,7 +66,7 @@ test('a region that has not heard of a new node yet takes nobody off it', async 
   }
 });
 
-test('a burst of first sign-ins asks the world for room and numbers a few times, and not for each', async () => {
+test('a burst of first sign-ins reserves slots and uids in a few LWTs', async () => {
   const asked = new Map<string, number>();
   const counting: RingClient = {
     ...client,
@@ -88,7 +88,7 @@ test('a burst of first sign-ins asks the world for room and numbers a few times,
   expect(asked.get('picl_claims.numbers')).toBeLessThan(10);
 });
 
-test('a node that is recounted while dbwriters have borrowed room of it never seems emptier than it is', async () => {
+test("a recount never understates a node's load while slots are reserved", async () => {
   const ring = simulatedRing();
   const [first, second] = [openStore(ring), openStore(ring)];
   const [service, node] = ['sync-1.5', 'https://node.example.org'];
@@ -114,19 +114,19 @@ test('a node that is recounted while dbwriters have borrowed room of it never se
   }
 });
 
-describe('an assignment whose writer was not told what came of it', () => {
+describe('an assignment whose response was lost', () => {
   const [service, node] = ['sync-1.5', 'https://node.example.org'];
   const user = { service, email: 'somebody@accounts.example' };
   const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };
   const HOUR_MS = 3_600_000;
   interface Trouble {
-    /** Makes the change after all. */
+    /** Applies the LWT. */
     make(): Promise<unknown>;
-    /** Leaves no time to ask what came of it. */
+    /** Moves the clock past the deadline, so that the outcome cannot be read back. */
     endStep(): void;
     readonly store: AssignmentStore;
   }
-  /** A store whose only user was assigned through a ring that never answered that one change. */
+  /** Assigns one user through a client that loses the LWT's response. */
   const assignedIn = async (meet: (trouble: Trouble) => Promise<void>) => {
     const ring = simulatedRing();
     const store = openStore(ring);
@@ -157,13 +157,13 @@ describe('an assignment whose writer was not told what came of it', () => {
     return left.length;
   };
 
-  test('takes no place on the node, and is purged, when it was not made', async () => {
+  test('holds no slot and is purged if it was not applied', async () => {
     const { store, ending, users } = await assignedIn(async ({ endStep }) => endStep());
     expect([ending, await users()]).toEqual(['unknown', 0]);
     expect([await purge(store), await users()]).toEqual([1, 0]);
   });
 
-  test('holds no place when the ring refused it', async () => {
+  test('holds no slot if Cassandra rejected it', async () => {
     const { ending, users } = await assignedIn(async ({ endStep }) => {
       endStep();
       throw new StoreUnavailable('busy');
@@ -171,7 +171,7 @@ describe('an assignment whose writer was not told what came of it', () => {
     expect([ending, await users()]).toEqual(['unknown', 0]);
   });
 
-  test('is never purged, when it was made', async () => {
+  test('is never purged if it was applied', async () => {
     const { store, ending, users } = await assignedIn(async ({ make, endStep }) => {
       await make();
       endStep();
@@ -179,7 +179,7 @@ describe('an assignment whose writer was not told what came of it', () => {
     expect([ending, await purge(store), await users()]).toEqual(['unknown', 0, 1]);
   });
 
-  test('keeps its place also when it was changed before its writer asked', async () => {
+  test('keeps its slot if it was updated before the read-back', async () => {
     const { store, ending, users } = await assignedIn(async ({ make, store }) => {
       await make();
       const { user: seen } = await store.findUser(user);
@@ -189,7 +189,7 @@ describe('an assignment whose writer was not told what came of it', () => {
   });
 });
 
-test('a ring that has forgotten its users gives nobody the number of one of them', async () => {
+test('does not reuse uids after the cluster has lost its data', async () => {
   const uidAt = async (at: number) => {
     const store = openStore(simulatedRing(), () => at);
     const [service, node] = ['sync-1.5', 'https://node.example.org'];

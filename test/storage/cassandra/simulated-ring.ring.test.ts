@@ -1,4 +1,4 @@
-/** The ring in memory, over which the store's suites run, answers as a real one does. */
+/** Differential tests that check the Cassandra simulator against a real cluster. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
@@ -19,35 +19,32 @@ import { twinClient } from './twin-client.ts';
 
 const STEPS = 50;
 const TABLES_AT_ONCE = 4;
-/** A ring that does not answer in time leaves nothing to compare. */
+/** A timeout invalidates the comparison, so the run is retried. */
 const TRIES_MAX = 5;
 const MODEL_RUNS = 8;
 const SECONDS_LEFT = 2;
 const PAGE = 100;
 
-describeRing('a real ring and the one in memory', () => {
+describeRing('real and simulated Cassandra', () => {
   const ring = useSharedRing();
 
-  test.each([SEED, SEED + 1000])(
-    'answer every statement of the store alike, in any order and with any values: seed %d',
-    async (seed) => {
-      await eachOf(WALKED_TABLES.entries(), { atOnce: TABLES_AT_ONCE }, async ([index, table]) => {
-        const random = createRandom(seed + index);
-        await withRetries(() => walkStatements([ring.client, simulatedRing()], { table, steps: STEPS, random }), {
-          triesMax: TRIES_MAX,
-        });
+  test.each([SEED, SEED + 1000])('return the same results for random statement sequences: seed %d', async (seed) => {
+    await eachOf(WALKED_TABLES.entries(), { atOnce: TABLES_AT_ONCE }, async ([index, table]) => {
+      const random = createRandom(seed + index);
+      await withRetries(() => walkStatements([ring.client, simulatedRing()], { table, steps: STEPS, random }), {
+        triesMax: TRIES_MAX,
       });
-    },
-  );
+    });
+  });
 
-  test('answer alike whatever a store asks that does as the model does', () =>
+  test('return the same results during the model-based store test', () =>
     expectAsModel(() => storeOver({ client: withFastClock(twinClient(ring.client, simulatedRing())) }).store, {
       runs: MODEL_RUNS,
     }));
 
   const rings = (): readonly RingClient[] => [ring.client, simulatedRing()];
 
-  test('forget what has ended', async () => {
+  test('expire rows by TTL', async () => {
     freshRecords();
     const uid = hexOf(0xa0, 1, 16);
     for (const client of rings()) {
@@ -59,7 +56,7 @@ describeRing('a real ring and the one in memory', () => {
     }
   });
 
-  test('show each account once to whoever goes through all of them, page by page', async () => {
+  test('return each account once in a paged scan', async () => {
     freshRecords();
     const accounts = [1, 2, 3].map((number) => accountOf(number));
     for (const client of rings()) {

@@ -1,4 +1,7 @@
-/** The store over a ring in memory against the suites that every store passes. `simulated-ring.ring.test.ts` holds that ring to a real one. */
+/**
+ * Runs the conformance suites on simulated Cassandra. `simulated-ring.ring.test.ts` checks the simulator against a real
+ * cluster.
+ */
 
 import { expect, test } from '@jest/globals';
 import { ASSIGNMENT_STATEMENTS } from '../../../app/storage/cassandra/assignments/statements.ts';
@@ -24,15 +27,15 @@ const WALK_STEPS = 50;
 
 const openStore = async () => storeOver(memoryRing());
 
-describeAccountSteps('the store of a simulated ring', openStore);
-describeTokenSteps('the store of a simulated ring', openStore);
-describeOtherSteps('the store of a simulated ring', openStore);
-describeMailSteps('the store of a simulated ring', openStore);
+describeAccountSteps('simulated Cassandra', openStore);
+describeTokenSteps('simulated Cassandra', openStore);
+describeOtherSteps('simulated Cassandra', openStore);
+describeMailSteps('simulated Cassandra', openStore);
 const openFixture = (remote: boolean) => () => openStoreFixture({ backing: backingOver(memoryRing()), remote });
-describeStoreConformance('the store of a simulated ring behind a dbwriter', openFixture(true));
-describeDeviceCommands('the store of a simulated ring', openFixture(false));
+describeStoreConformance('simulated Cassandra behind a dbwriter', openFixture(true));
+describeDeviceCommands('simulated Cassandra', openFixture(false));
 
-test('messages for a device that never saw them end after 30 days, and there is room for as many again', async () => {
+test('unacknowledged device messages expire after 30 days, which frees the queue', async () => {
   let now = BIRTH;
   const { store } = storeOver({ client: simulatedRing({ now: () => now }) });
   const device = { uid: hexOf(0xa0, 1, 16), id: hexOf(0xd0, 1, 16) };
@@ -53,10 +56,10 @@ test('messages for a device that never saw them end after 30 days, and there is 
   expect(await store.deviceCommands(device)).toHaveLength(DEVICE_COMMANDS_MAX);
 });
 
-test('the store of a simulated ring answers as the model does', () =>
+test('the store matches the reference model', () =>
   expectAsModel(() => storeOver(memoryRing()).store, { runs: MODEL_RUNS }));
 
-test('the walk that is taken on real rings, too, reaches every statement, its conditions met and not met', async () => {
+test('the differential test covers every statement, with conditions met and unmet', async () => {
   const seen = new Set<string>();
   const random = createRandom(1);
   for (let walk = 0; walk < WALKS; walk += 1) {

@@ -1,4 +1,4 @@
-/** The ring of one region in memory: it understands the statements of the store, and keeps each cell with its timestamp and its end. */
+/** An in-memory Cassandra simulator. It executes the store's CQL, with a timestamp and TTL per cell. */
 
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
 import type { Decided, RingClient, Row, Value, Values } from '../../../app/storage/cassandra/ring-client.ts';
@@ -17,13 +17,13 @@ import {
 interface Cell {
   readonly value: Value;
   readonly timestamp: number;
-  /** In s since the epoch; Infinity: it stays. */
+  /** Expiry in epoch seconds; Infinity without a TTL. */
   readonly endsAt: number;
 }
 interface StoredRow {
   readonly key: Row;
   readonly cells: Map<string, Cell>;
-  /** Timestamp of its last removal: what was written before it, or is written later with an older timestamp, is not there. */
+  /** The timestamp of the row tombstone. It hides all cells that are not newer. */
   removedAt: number;
 }
 interface Partition {
@@ -32,10 +32,10 @@ interface Partition {
   removedAt: number;
 }
 
-/** What an inserted row has even when it is nothing but its key. */
+/** The row marker, which makes an inserted row exist even if it has only key columns. */
 const MARKER = ' inserted';
 
-/** Makes the client of an empty ring. Whatever is asked is done at once, and all regions know it. */
+/** Creates a client for an empty simulated cluster, without latency or replication lag. */
 export function simulatedRing({ now = Date.now }: { readonly now?: () => number } = {}): RingClient {
   const tables = new Map([...TABLES.keys()].map((name) => [name, new Map<string, Partition>()]));
   const timestamp = createMicrosecondClock({ now });
@@ -48,7 +48,7 @@ export function simulatedRing({ now = Date.now }: { readonly now?: () => number 
   const found = (row: StoredRow, column: string): Value => row.key[column] ?? cellOf(row, column)?.value ?? null;
   const isThere = (row: StoredRow) => [...row.cells.keys()].some((column) => cellOf(row, column) !== undefined);
 
-  /** The partition that a statement names, made when it is not there. */
+  /** Returns a partition, creating it if necessary. */
   const partitionOf = (name: string, key: Row): Partition => {
     const partitions = tables.get(name);
     const id = JSON.stringify(key);
@@ -63,7 +63,7 @@ export function simulatedRing({ now = Date.now }: { readonly now?: () => number 
     return row;
   };
 
-  /** What a SELECT names: a column, or its time or the seconds that it has left, under another name. */
+  /** Evaluates one selector: a column, or an aliased WRITETIME or TTL. */
   const select = (row: StoredRow, selected: string): readonly [string, Value] => {
     const [, of, column = '', name = ''] = /^(\w+)\((\w+)\) AS (\w+)$/.exec(selected) ?? [];
     if (of === undefined) return [selected, found(row, selected)];
@@ -92,7 +92,7 @@ export function simulatedRing({ now = Date.now }: { readonly now?: () => number 
     const old = row.cells.get(column);
     row.cells.set(column, old === undefined ? cell : standing(old, cell));
   };
-  /** What stands there, when a statement asks for something else. */
+  /** Returns the not-applied result if the statement's condition fails. */
   const refusalBy = (statement: Statement, row: StoredRow, values: Values): Decided | undefined => {
     const { conditions, mustExist } = statement;
     const isMet = conditions.every((term) => holds(term, found(row, term.column), values));
@@ -151,7 +151,10 @@ function assignedBy(statement: Statement, values: Values): readonly Assigned[] {
   return statement.verb === 'INSERT' ? [...assigned, { column: MARKER, operator: '=', value: '' }] : assigned;
 }
 
-/** Of two writes of a cell the later one stands; of two at one time the one that ends, the one that ends later, the larger value. */
+/**
+ * Reconciles two versions of a cell. The later timestamp wins; ties go to the expiring cell, then the later expiry,
+ * then the larger value.
+ */
 function standing(one: Cell, other: Cell): Cell {
   if (one.timestamp !== other.timestamp) return one.timestamp > other.timestamp ? one : other;
   if (one.endsAt !== other.endsAt) {

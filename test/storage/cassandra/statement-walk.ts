@@ -1,4 +1,4 @@
-/** The store's own statements in any order with any values, asked of one ring and then of another, which must answer the same. */
+/** Runs random sequences of the store's statements on two clients, and checks that the results match. */
 
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -9,10 +9,10 @@ import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import type { Random } from '../../../tools/prove/workload/random.ts';
 import { type Operand, type Statement, statementOf, TABLES, type Term, valueIn } from './store-statement.ts';
 
-/** What no walk reaches, each with its reason. */
+/** The excluded statements, with reasons. */
 export const NOT_WALKED: Readonly<Record<string, string>> = {
-  readTime: 'asks a ring node of itself',
-  firstAccounts: 'goes through the accounts of all tests in an order of the ring: compared by what is found',
+  readTime: "reads the node's clock",
+  firstAccounts: 'scans the accounts of all tests in token order; compared in a separate test',
   accountsAfter: 'as firstAccounts',
   firstEntries: 'as firstAccounts',
   entriesAfter: 'as firstAccounts',
@@ -21,10 +21,10 @@ export const NOT_WALKED: Readonly<Record<string, string>> = {
 const WALKED = Object.entries<string>({ ...STATEMENTS, ...ASSIGNMENT_STATEMENTS }).filter(
   ([name]) => !(name in NOT_WALKED),
 );
-/** Tables of which the store has statements. */
+/** The tables that the store's statements use. */
 export const WALKED_TABLES: readonly string[] = [...new Set(WALKED.map(([, cql]) => statementOf(cql).table))];
 
-/** Few values of a type, so that statements meet. */
+/** Few values per type, so that statements hit the same rows. */
 const VALUES: Readonly<Record<string, readonly Value[]>> = {
   text: ['', 'a', 'b'],
   boolean: [false, true],
@@ -34,16 +34,16 @@ const VALUES: Readonly<Record<string, readonly Value[]>> = {
   'set<text>': [['a'], ['b']],
 };
 const LIMITS = [1, 2, 100];
-/** Of conditions so many ask for what stands there. */
+/** The share of conditions that match the current row. */
 const MET_SHARE = 0.85;
-/** Of columns that an INSERT names so many are left as they are. */
+/** The share of INSERT columns that are left unset. */
 const LEFT_SHARE = 0.2;
-/** No clock of a ring node need be older. */
+/** Write timestamps are this far in the past, so that they precede every node's clock. */
 const PAST_MS = 60_000;
-/** Rows live for hours, and no two for as long: which of two ends later does not hang on when a second began. */
+/** TTLs are hours long and spaced apart, so that their expiry order does not depend on second boundaries. */
 const SECONDS_MIN = 10_000;
 const SECONDS_APART = 10;
-/** Two rings are not asked in the same moment. */
+/** Tolerance for remaining TTLs, because the clients are queried at different times. */
 const SECONDS_OFF_MAX = 5;
 
 interface Step {
@@ -51,20 +51,23 @@ interface Step {
   readonly parameters: readonly unknown[];
 }
 interface WalkOptions {
-  /** Whose statements are taken: a table of the schema. */
+  /** The table whose statements are run. */
   readonly table: string;
   readonly steps: number;
   readonly random: Random;
-  /** Told of each step, and whether a conditional one was applied. */
+  /** Called after each statement, with the result of its condition. */
   readonly took?: (name: string, applied: boolean | undefined) => void;
 }
 
-/** @param rings the second is asked what stands there, so that conditions are met. @throws Error of the first difference, with all steps before it */
+/**
+ * The second client is also read to build matching conditions. @throws Error at the first difference, with the
+ * preceding statements.
+ */
 export async function walkStatements(
   [first, second]: readonly [RingClient, RingClient],
   { table, steps, random, took }: WalkOptions,
 ): Promise<void> {
-  // Not by the seed: a ring may have seen that before.
+  // Not derived from the seed, because the cluster may have rows from an earlier run.
   const salt = randomBytes(6).toString('hex');
   const taken: Step[] = [];
   const now = Date.now();
@@ -134,7 +137,7 @@ async function parametersOf(statement: Statement, choice: Choice): Promise<reado
   return parameters;
 }
 
-/** @throws Error when two rings answered a statement differently; of seconds that are left some may have passed between them. */
+/** @throws Error if two results differ, apart from small differences in remaining TTL. */
 export function expectSame(
   cql: string,
   answer: Answer,
@@ -149,6 +152,6 @@ export function expectSame(
     'rows' in answer && 'rows' in other
       ? { rows: answer.rows.map((row, index) => ({ ...row, ...Object.fromEntries(passed(row, other.rows[index])) })) }
       : answer;
-  // All steps are shown only where they are needed: to compare them takes long.
+  // Include the history only on a mismatch, because comparing it is slow.
   if (!isDeepStrictEqual(other, same)) expect({ taken, answer: other }).toEqual({ taken, answer: same });
 }

@@ -1,4 +1,4 @@
-/** What holds for every statement of the ring's store, by its text. */
+/** Static checks on the text of all CQL statements. */
 
 import { expect, test } from '@jest/globals';
 import { ASSIGNMENT_STATEMENTS } from '../../../app/storage/cassandra/assignments/statements.ts';
@@ -8,12 +8,12 @@ import { statementOf, TABLES } from './store-statement.ts';
 
 type Kind = 'world' | 'region' | 'plain';
 
-/** But what asks a ring node of itself. */
+/** All statements except the clock query. */
 const all = Object.entries<string>({ ...STATEMENTS, ...ASSIGNMENT_STATEMENTS })
   .filter(([name]) => name !== 'readTime')
   .map(([name, cql]) => [name, cql.replace(/\s+/g, ' ')] as const);
 
-/** Columns of each table's partition key, as its migration says. */
+/** The partition key of each table, from the migrations. */
 const partitionKeys = new Map(
   MIGRATIONS.flatMap(({ statements }) => statements).map((cql) => {
     const table = /EXISTS (\S+)/.exec(cql)?.[1] ?? '';
@@ -22,7 +22,7 @@ const partitionKeys = new Map(
   }),
 );
 
-/** Which kind of writes each table has, and no other. */
+/** The single kind of write that each table allows. */
 const KINDS: Readonly<Record<string, Kind>> = {
   'picl_claims.accounts': 'world',
   'picl.account_emails': 'plain',
@@ -59,14 +59,14 @@ const RESERVED =
     /\s+/,
   );
 
-test('no column has a name that CQL keeps for itself: a ring would refuse its table', () => {
+test('no column name is a reserved CQL keyword', () => {
   const created = MIGRATIONS.flatMap(({ statements }) => statements).join('\n');
   const columns = [...created.matchAll(/^ +(\w+) (?:text|\w*int|boolean|uuid|set)\b/gm)].map(([, name]) => name);
   expect(columns).toContain('message_index');
   expect(columns.filter((name = '') => RESERVED.includes(name))).toEqual([]);
 });
 
-test('every column of a statement is one of its table', () => {
+test('statements use only columns of their table', () => {
   const unknown = all.flatMap(([name, cql]) => {
     const { table, selected, assigned, where, conditions } = statementOf(cql);
     const named = [...assigned, ...where, ...conditions].map(({ column }) => column);
@@ -76,7 +76,7 @@ test('every column of a statement is one of its table', () => {
   expect(unknown).toEqual([]);
 });
 
-test('every value that is written is named for its column', () => {
+test('every written parameter is named after its column', () => {
   const others = all.flatMap(([name, cql]) =>
     statementOf(cql).assigned.flatMap(({ column, operand }) =>
       'name' in operand && operand.name !== column ? [`${name}: ${column} = :${operand.name}`] : [],
@@ -85,10 +85,10 @@ test('every value that is written is named for its column', () => {
   expect(others).toEqual(['setPassword: previous_generation = :seen_generation']);
 });
 
-/** Walk all accounts and the whole directory, in pages. */
+/** The janitor's paged table scans. */
 const OF_MANY_PARTITIONS = ['firstAccounts', 'accountsAfter', 'firstEntries', 'entriesAfter'] as const;
 
-test('every statement but those of the janitor is of one partition', () => {
+test("every statement except the janitor's scans targets one partition", () => {
   const others = all.filter(([, cql]) => {
     const key = partitionKeys.get(tableOf(cql)) ?? [];
     if (cql.startsWith('INSERT')) return !key.every((column) => new RegExp(`\\((.*, )?${column}[,)]`).test(cql));
@@ -98,7 +98,7 @@ test('every statement but those of the janitor is of one partition', () => {
   expect(others.map(([name]) => name)).toEqual(OF_MANY_PARTITIONS);
 });
 
-test('every table has one kind of writes', () => {
+test('no table mixes plain writes and LWTs', () => {
   const kinds = all.filter(([, cql]) => isWrite(cql)).map(([name, cql]) => [name, tableOf(cql), isConditional(cql)]);
   for (const [name, table, conditional] of kinds) {
     expect([name, KINDS[String(table)] !== 'plain']).toEqual([name, conditional]);
@@ -106,19 +106,19 @@ test('every table has one kind of writes', () => {
   expect([...new Set(all.map(([, cql]) => tableOf(cql)))].sort()).toEqual(Object.keys(KINDS).sort());
 });
 
-test('no statement writes a null: it would be a tombstone, and be forgotten', () => {
+test('no statement writes null, which would create a tombstone', () => {
   const writing = all.map(([name, cql]) => [name, cql.split(' IF ')[0] ?? ''] as const);
   expect(writing.filter(([, cql]) => isWrite(cql) && /\bnull\b/i.test(cql))).toEqual([]);
 });
 
-test('every plain write has a timestamp of the store, and a conditional one has none', () => {
+test('plain writes set a timestamp, and LWTs do not', () => {
   const wrong = all.filter(([, cql]) => isWrite(cql) && /USING TIMESTAMP :/.test(cql) === isConditional(cql));
   expect(wrong).toEqual([]);
 });
 
-test('nothing that ends by itself is written without saying when', () => {
+test('only writes of permanent data and deletes omit the TTL', () => {
   const withoutEnd = all.filter(([, cql]) => isWrite(cql) && !/TTL :/.test(cql)).map(([name]) => name);
-  // The end of an account too: a replica that missed it would show the account again when the others forget it.
+  // This includes account deletion: if its marker expired, a replica that missed it would resurrect the account.
   const ofAccounts = Object.keys(STATEMENTS).filter((name) =>
     /^(create|set|reseal|mark|lock|unlock|delete).*(Account|Password|Secrets|Verified|Unlock|Locale)/.test(name),
   );
@@ -135,13 +135,13 @@ test('nothing that ends by itself is written without saying when', () => {
   expect(withoutEnd.sort()).toEqual([...ofAccounts, ...removals, ...others].sort());
 });
 
-test('no birth writes a mark of death, and nothing takes one back', () => {
+test('no insert writes dead_at, and no statement clears it', () => {
   const births = ['writeSession', 'createToken', 'writeDevice', 'claimSession', 'claimSessionFrom'] as const;
   for (const name of births) expect(STATEMENTS[name].split(' IF ')[0]).not.toMatch(/dead_at/);
   expect(all.filter(([, cql]) => /dead_at = (0|'|null)/.test(cql.split(' IF ')[0] ?? ''))).toEqual([]);
 });
 
-test('what is removed is of one partition, and as of a time or by a condition', () => {
+test('every DELETE targets one partition, with a timestamp or a condition', () => {
   const removals = all.filter(([, cql]) => cql.startsWith('DELETE')).map(([, cql]) => cql.replace(/:\w+/g, '?'));
   expect(removals).toEqual([
     "DELETE FROM picl_claims.accounts WHERE normalized_email = ? IF state = 'dead' AND uid = ?",
@@ -152,13 +152,13 @@ test('what is removed is of one partition, and as of a time or by a condition', 
     'DELETE FROM picl.events USING TIMESTAMP ? WHERE region = ? AND hour = ? AND cursor = ?',
     'DELETE FROM picl_claims.assignments WHERE service = ? AND email = ? IF change_id = ?',
     'DELETE FROM picl.node_users USING TIMESTAMP ? WHERE service = ? AND node = ? AND bucket = ? AND uid = ?',
-    // All of a day at once, when nothing of it is left to be done.
+    // These drop a whole day once it is fully purged.
     'DELETE FROM picl.left_days USING TIMESTAMP ? WHERE service = ? AND day = ?',
     'DELETE FROM picl.left_data USING TIMESTAMP ? WHERE service = ? AND day = ?',
   ]);
 });
 
-test('every statement that finds more than one row says how many at most', () => {
+test('every multi-row query has a LIMIT', () => {
   const many = [
     ...OF_MANY_PARTITIONS,
     'readDevices',

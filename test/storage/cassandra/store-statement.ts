@@ -1,17 +1,17 @@
-/** The store's tables and statements taken apart, for whoever has to know what each of them does. */
+/** A minimal parser for the store's CQL schema and statements, used by the simulator and the static checks. */
 
 import { MIGRATIONS } from '../../../app/storage/cassandra/migrations/list.ts';
 import type { NamedValues, Row, Value, Values } from '../../../app/storage/cassandra/ring-client.ts';
 
 export interface Table {
   readonly partitionKey: readonly string[];
-  /** In the order of the rows of a partition. */
+  /** In clustering order. */
   readonly clusteringKey: readonly string[];
-  /** Types by name, those of the key too. */
+  /** Types by column name, including key columns. */
   readonly columns: ReadonlyMap<string, string>;
 }
 
-/** What stands in a statement as it is, or where its parameter is. */
+/** A literal, or a parameter with its position and name. */
 export type Operand = { readonly literal: Value } | { readonly place: number; readonly name: string };
 export interface Term {
   readonly column: string;
@@ -26,7 +26,7 @@ export interface Statement {
   readonly assigned: readonly Term[];
   readonly where: readonly Term[];
   readonly conditions: readonly Term[];
-  /** What an `IF EXISTS` or an `IF NOT EXISTS` asks for. */
+  /** True for `IF EXISTS`, false for `IF NOT EXISTS`. */
   readonly mustExist: boolean | undefined;
   readonly isNewestFirst: boolean;
   readonly limit: Operand | undefined;
@@ -59,7 +59,7 @@ function tablesOf(schema: readonly string[]): ReadonlyMap<string, Table> {
 
 const parsed = new Map<string, Statement>();
 
-/** @throws RangeError when it is none that a store or its tests send */
+/** @throws RangeError for CQL outside the subset that the store and its tests use. */
 export function statementOf(cql: string): Statement {
   const statement = parsed.get(cql) ?? parse(cql);
   parsed.set(cql, statement);
@@ -106,17 +106,17 @@ function parse(text: string): Statement {
   };
 }
 
-/** @returns undefined when the parameter was not given: its column stays as it is. */
+/** @returns undefined for an unset parameter, which leaves its column unchanged. */
 export function valueIn(operand: Operand, values: Values): Value | undefined {
   if ('literal' in operand) return operand.literal;
   const { place, name } = operand;
   const key = Array.isArray(values) ? place : name;
-  // As the driver does, so that no name is misspelt.
+  // The driver also requires every name, which catches typos.
   if (!Array.isArray(values) && !Object.hasOwn(values, key)) throw new RangeError(`no value for :${name}`);
   return (values as NamedValues)[key] as Value | undefined;
 }
 
-/** The values that a statement names of some columns. */
+/** Returns the values that a statement binds to the given columns. */
 export function namedIn({ assigned, where }: Statement, columns: readonly string[], values: Values): Row {
   const named = [...where, ...assigned].filter(({ column, operator }) => operator === '=' && columns.includes(column));
   return Object.fromEntries(named.map(({ column, operand }) => [column, valueIn(operand, values) ?? null]));

@@ -1,10 +1,10 @@
-/** A client that asks a second ring whatever it asks the first, and fails where they answer differently. */
+/** A client that mirrors every statement to a second client, and fails if the results differ. */
 
 import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { type Answer, expectSame } from './statement-walk.ts';
 
-/** One statement after the other, also of callers that ask at once: else the two could see them in another order. */
+/** Serializes concurrent calls, so that both clients see the same order. */
 export function twinClient(first: RingClient, second: RingClient): RingClient {
   let last: Promise<unknown> = Promise.resolve();
   const both = <Asked>(cql: string, ask: (ring: RingClient) => Promise<Asked>, answerOf: (asked: Asked) => Answer) => {

@@ -1,4 +1,4 @@
-/** A conditional write whose answer was lost is looked up: nobody is told that what happened did not, nor the other way round. */
+/** Tests on real Cassandra that an LWT whose response is lost is never reported with the wrong outcome. */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
@@ -22,7 +22,7 @@ import { type ClientFault, faultyClient } from './faulty-client.ts';
 import { storeOver } from './ring-store.ts';
 import { useSharedRing } from './shared-ring.ts';
 
-describeRing('steps whose outcome was lost', () => {
+describeRing('operations with lost responses', () => {
   const ring = useSharedRing();
 
   let store: AccountStore;
@@ -33,7 +33,7 @@ describeRing('steps whose outcome was lost', () => {
 
   const troubledStore = (statement: StatementName, ...troubles: readonly ClientFault[]) =>
     storeOver(ring, { client: faultyClient(ring.client, { [statement]: troubles }) }).store;
-  /** A store that is not told that a step of its own was decided, while somebody else goes on from there. */
+  /** Creates a store that loses an applied LWT's response, and runs a competing change before the read-back. */
   const overtakenStore = (statement: StatementName, goOn: () => Promise<unknown>) => {
     const silent = faultyClient(ring.client, { [statement]: ['done-in-silence'] });
     const decide: typeof silent.decide = async (...asked) => {
@@ -58,13 +58,13 @@ describeRing('steps whose outcome was lost', () => {
   const die = { deadAt: BIRTH + 1 };
   const sealed = (account: SealedAccountRecord) => store.sealedAccountByEmail(account.normalizedEmail, REQUESTER);
 
-  /** Each step with the statement that decides it: what it is told, and what is found afterwards. */
+  /** Each operation with its LWT, its expected return value (`told`) and the expected state afterwards (`found`). */
   const STEPS: readonly {
     readonly name: string;
     readonly statement: StatementName;
     readonly take: (troubled: AccountStore) => Promise<{ told: unknown; found: unknown }>;
     readonly expected: { told: unknown; found: unknown };
-    /** Other writes of the step come before. */
+    /** Whether the operation writes something before its LWT. */
     readonly isBegun?: boolean;
   }[] = [
     {
@@ -101,7 +101,7 @@ describeRing('steps whose outcome was lost', () => {
       expected: { told: 'created', found: true },
     },
     {
-      name: 'a password set',
+      name: 'a password change',
       statement: 'setPassword',
       take: async (troubled) => {
         const account = await create(1);
@@ -154,7 +154,7 @@ describeRing('steps whose outcome was lost', () => {
       expected: { told: 'deleted', found: 1 },
     },
     {
-      name: 'the birth of a token',
+      name: 'the creation of a token',
       statement: 'createToken',
       take: async (troubled) => {
         const account = await create(1);
@@ -200,7 +200,7 @@ describeRing('steps whose outcome was lost', () => {
       expected: { told: { outcome: 'registered' }, found: 1 },
     },
     {
-      name: 'the end of a device',
+      name: 'the destruction of a device',
       statement: 'endAttachment',
       take: async (troubled) => {
         const account = await create(1);
@@ -212,7 +212,7 @@ describeRing('steps whose outcome was lost', () => {
       isBegun: true,
     },
     {
-      name: 'a count',
+      name: 'a counter update',
       statement: 'createLimit',
       take: async (troubled) => {
         const counted = { hits: 1, windowStartedAt: BIRTH, blockedUntil: 0, expiresAt: BIRTH + 100_000 };
@@ -227,19 +227,19 @@ describeRing('steps whose outcome was lost', () => {
   ];
 
   describe.each(STEPS)('$name', ({ statement, take, expected, isBegun = false }) => {
-    test('of which only the answer was lost is told as done', async () =>
+    test('succeeds if only the response was lost', async () =>
       expect(await take(troubledStore(statement, 'done-in-silence'))).toEqual(expected));
 
-    test('that was lost on the way, twice, is made in the end', async () =>
+    test('succeeds after its request was lost twice', async () =>
       expect(await take(troubledStore(statement, 'lost', 'lost'))).toEqual(expected));
 
-    test('that was refused is refused at once, as not done unless something of it was', async () => {
+    test('fails immediately on a definite error, with an unknown outcome only after earlier writes', async () => {
       const refused = take(troubledStore(statement, 'refused'));
       await expect(refused).rejects.toMatchObject({ name: 'StoreUnavailable', outcomeUnknown: isBegun });
     });
   });
 
-  test('a creation that was lost, and that another forestalled, is told that the e-mail is taken', async () => {
+  test('a lost create returns email-taken if a competitor won', async () => {
     const account = accountOf(1);
     const other = accountOf(2, { normalizedEmail: account.normalizedEmail });
     const troubled = faultyClient(ring.client, { createAccount: ['lost'] });
@@ -265,10 +265,10 @@ describeRing('steps whose outcome was lost', () => {
         store.setPassword(account, { seenGeneration: BIRTH + 1, password: passwordOf(2, BIRTH + 2), events: [] }),
     ],
     [
-      'was followed by the end of its account',
+      'was followed by account deletion',
       (account) => store.deleteAccount(account, { ...die, onlyUnverified: false, events: [] }),
     ],
-  ])('a password set that %s before anything was known of it is told as unknown', async (_name, goOn) => {
+  ])('reports an unknown outcome for a password change that %s before the read-back', async (_name, goOn) => {
     const account = await create(1);
     const password = passwordOf(1, BIRTH + 1);
     const overtaken = overtakenStore('setPassword', () => goOn(account));
@@ -276,7 +276,7 @@ describeRing('steps whose outcome was lost', () => {
     await expect(set).rejects.toMatchObject({ name: 'StoreUnavailable', outcomeUnknown: true });
   });
 
-  test('the use of a token whose answer was lost is written once more: else no other region learns of it', async () => {
+  test('rewrites a token use whose response was lost, so that it replicates', async () => {
     const account = await create(1);
     const token = tokenOf('keyFetchToken', 1, account);
     await store.createOneTimeToken(token, account);
@@ -294,7 +294,7 @@ describeRing('steps whose outcome was lost', () => {
     expect(decided).toEqual([STATEMENTS.takeToken, STATEMENTS.endTokenAgain]);
   });
 
-  test('a deletion whose answer was lost is told as done, also when the e-mail was taken again meanwhile', async () => {
+  test('recognizes a deletion whose response was lost, even after the email is reused', async () => {
     const account = await create(1);
     const next = accountOf(2, { normalizedEmail: account.normalizedEmail });
     const overtaken = overtakenStore('deleteAccount', () =>
@@ -304,7 +304,7 @@ describeRing('steps whose outcome was lost', () => {
     expect((await sealed(account))?.uid).toBe(next.uid);
   });
 
-  test('a step of which nothing can be learnt before its time is over is told as unknown', async () => {
+  test('reports an unknown outcome when the deadline passes', async () => {
     const account = await create(1);
     let now = Date.now();
     const client = {
@@ -321,7 +321,7 @@ describeRing('steps whose outcome was lost', () => {
     await expect(marked).rejects.toMatchObject({ name: 'StoreUnavailable', outcomeUnknown: true });
   });
 
-  test('what nobody waits for is tried once, and holds nobody up', async () => {
+  test('best-effort updates are tried once and do not throw', async () => {
     const account = await create(1, { locale: null });
     const locale = troubledStore('setLocale', 'lost').backfillLocale(account, 'en');
     await expect(locale).resolves.toBeUndefined();

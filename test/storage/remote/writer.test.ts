@@ -1,4 +1,4 @@
-/** The writer that services hold, when the dbwriter is gone, slow, or not making sense. */
+/** Tests the dbwriter client against a dbwriter that is down, slow, older, or returns invalid responses. */
 
 import { createServer } from 'node:net';
 import { expect, test } from '@jest/globals';
@@ -26,7 +26,7 @@ function answering(answer: ServiceAnswer) {
   return { writer: createRemoteWriter(COMMANDS, { caller }), paths };
 }
 
-test('there is a method for every command of the table, and it asks the route of its name', async () => {
+test('has one method per command, which calls the route of the same name', async () => {
   const { writer, paths } = answering({ statusCode: 200, body: { outcome: 'already-verified' } });
   expect(Object.keys(writer)).toEqual(Object.keys(COMMANDS));
   expect(await writer.verifyEmail(VERIFY)).toEqual({ outcome: 'already-verified' });
@@ -34,22 +34,18 @@ test('there is a method for every command of the table, and it asks the route of
 });
 
 test.each([
-  ['an outcome that the command has not', { statusCode: 200, body: { outcome: 'locked' } }, true],
-  [
-    'an outcome with members that it should not have',
-    { statusCode: 200, body: { outcome: 'verified', kA: '00' } },
-    true,
-  ],
+  ['an unknown outcome name', { statusCode: 200, body: { outcome: 'locked' } }, true],
+  ['an outcome with unexpected fields', { statusCode: 200, body: { outcome: 'verified', kA: '00' } }, true],
   ['no outcome', { statusCode: 200, body: null }, true],
-  ['a refusal', { statusCode: 400, body: { error: 'wrong input' } }, false],
+  ['a 400 response', { statusCode: 400, body: { error: 'wrong input' } }, false],
   ['a signature that was not accepted', { statusCode: 401, body: { error: 'wrong signature' } }, false],
-])('%s makes the store unavailable', async (_what, answer, outcomeUnknown) => {
+])('throws StoreUnavailable for %s', async (_what, answer, outcomeUnknown) => {
   const refused = answering(answer).writer.verifyEmail(VERIFY);
   await expect(refused).rejects.toThrow(StoreUnavailable);
   await expect(refused).rejects.toMatchObject({ outcomeUnknown });
 });
 
-test('a dbwriter of an older release is asked once more, without what it does not know', async () => {
+test('retries without the newer fields if an older dbwriter rejects them', async () => {
   const inputs: unknown[] = [];
   const call = async (_path: string, input: unknown): Promise<ServiceAnswer> => {
     inputs.push(input);
@@ -65,7 +61,7 @@ test('a dbwriter of an older release is asked once more, without what it does no
   expect(inputs).toEqual([{ ...known, typedEmail: 'Me@example.org' }, known]);
 });
 
-test('a dbwriter that is gone, or takes calls and never answers, makes the store unavailable', async () => {
+test('throws StoreUnavailable if the dbwriter hangs or resets the connection', async () => {
   const silent = createServer((socket) => socket.resume());
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
   const address = silent.address();

@@ -1,4 +1,4 @@
-/** The embedded store's users of services: as every store, and what only one file can promise. */
+/** Tests user assignments on SQLite: the conformance suite, plus the guarantees that transactions add. */
 
 import { cp, rm } from 'node:fs/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -11,9 +11,9 @@ import { openEmbedded, openTemporary, type TemporaryFile, temporaryFile } from '
 const SERVICE = 'sync-1.5';
 const NODE = 'https://node.example.org';
 
-describeAssignments('the embedded store', openTemporary);
+describeAssignments('SQLite', openTemporary);
 
-describe('in one file with the accounts', () => {
+describe('in the same transaction as the account change', () => {
   let temporary: TemporaryFile;
   let store: Store;
   const account = accountOf(1);
@@ -32,19 +32,19 @@ describe('in one file with the accounts', () => {
     await temporary.remove();
   });
 
-  test('a password set ends older credentials in the same step', async () => {
+  test('a password change revokes older credentials', async () => {
     const events = [
       { kind: 'passwordChange', uid: account.uid, at: BIRTH, details: { generation: BIRTH + 5 } } as const,
     ];
     await store.setPassword(account, { seenGeneration: BIRTH, password: passwordOf(1, BIRTH + 5), events });
     expect(await generation()).toBe(BigInt(BIRTH + 4));
-    // Refused: it must not tell anybody.
+    // This change is rejected, so its event must have no effect.
     const late = [{ kind: 'passwordChange', uid: account.uid, at: BIRTH, details: { generation: BIRTH + 9 } } as const];
     await store.setPassword(account, { seenGeneration: BIRTH, password: passwordOf(1, BIRTH + 9), events: late });
     expect(await generation()).toBe(BigInt(BIRTH + 4));
   });
 
-  test('the end of an account retires its user in the same step', async () => {
+  test('deleting an account retires its user', async () => {
     const events = [{ kind: 'delete', uid: account.uid, at: BIRTH, details: {} } as const];
     await store.deleteAccount(account, { deadAt: BIRTH, onlyUnverified: false, events });
     expect(await store.accountByUid(account.uid, REQUESTER)).toBeUndefined();
@@ -52,7 +52,7 @@ describe('in one file with the accounts', () => {
   });
 });
 
-test('after a backup is put back nobody is given the number, and with it the data, of a user who came since', async () => {
+test('does not reuse the uids of newer users after a backup is restored', async () => {
   const { file, remove } = await temporaryFile();
   let at = Date.now();
   const uidOf = async (name: string) => {
@@ -76,8 +76,8 @@ test('after a backup is put back nobody is given the number, and with it the dat
   await remove();
 });
 
-describe('counting room', () => {
-  test('is exact, over assigning, moving and purging', async () => {
+describe('capacity tracking', () => {
+  test('stays exact across assigning, unassigning and purging', async () => {
     const { store, close } = await openTemporary();
     await store.addNode(SERVICE, { node: NODE, capacity: 1000 });
     const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };
@@ -97,7 +97,7 @@ describe('counting room', () => {
     await close();
   });
 
-  test('releases a tenth of the capacity at a time, and what is left of a nearly full node', async () => {
+  test('releases a tenth of the capacity at a time until the node is full', async () => {
     const { store, close } = await openTemporary();
     await store.addNode(SERVICE, { node: NODE, capacity: 3 });
     const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };

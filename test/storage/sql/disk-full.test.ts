@@ -1,4 +1,4 @@
-/** A disk that takes no more: writes are refused as unavailable, nothing is stored by half, and all goes on when there is space again. */
+/** Tests SQLite on a full disk: writes fail atomically, and resume when there is space. */
 
 import { spawnSync } from 'node:child_process';
 import { statSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { accountOf, BIRTH, eventOf, passwordOf, REQUESTER } from '../records.ts'
 import { runChild } from './children/run-child.ts';
 import { openEmbedded, temporaryFile } from './temporary.ts';
 
-test('a full database refuses the step as a whole, answers reads, and takes the step when there is space', async () => {
+test('a full database rolls back the operation, keeps serving reads, and recovers', async () => {
   const { file, remove } = await temporaryFile();
   const connection = openSqlite({ file, readOnly: false });
   const { database } = connection;
@@ -33,12 +33,12 @@ test('a full database refuses the step as a whole, answers reads, and takes the 
   };
   await expect(fill()).rejects.toMatchObject({ name: 'StoreUnavailable', cause: { errcode: 13 } });
 
-  // The step that did not fit: neither the account nor any of its five events.
+  // The failed operation stored neither the account nor any of its five events.
   expect(await store.accountByUid(accountOf(number).uid, REQUESTER)).toBeUndefined();
   const told = await store.eventsAfter(undefined, 10_000);
   expect(told).toHaveLength(5 * (number - 1));
   expect(await store.accountByUid(accountOf(number - 1).uid, REQUESTER)).toBeDefined();
-  // One that replaces an account, and fails after that one's row was emptied.
+  // This replacement fails after it has cleared the old account's row.
   const next = accountOf(2000, { normalizedEmail: old.normalizedEmail });
   const events = Array.from({ length: 500 }, () => eventOf('verified', next));
   await expect(store.createAccount(next, { replacesUid: old.uid, events })).rejects.toThrow(StoreUnavailable);
@@ -51,13 +51,13 @@ test('a full database refuses the step as a whole, answers reads, and takes the 
   await remove();
 });
 
-/** Lets a process write no file beyond so many bytes: what a full disk is to it, and undone as easily. */
+/** Sets a process's file size limit, which simulates a full disk and is easy to undo. */
 function limitFileSize(pid: number | undefined, bytes: number | 'unlimited'): void {
   const { status, stderr, error } = spawnSync('prlimit', ['--pid', String(pid), `--fsize=${bytes}:unlimited`]);
   if (status !== 0) throw new Error(`prlimit failed: ${error?.message ?? stderr.toString()}`);
 }
 
-test('a file that cannot grow makes every write unavailable, loses none that was acknowledged, and then goes on', async () => {
+test('writes fail while the file cannot grow and then resume, without losing acknowledged data', async () => {
   const { file, remove } = await temporaryFile();
   const child = runChild('acknowledging-writer.ts', [file, '0']);
   await child.until('write', (lines) => lines.length >= 10);

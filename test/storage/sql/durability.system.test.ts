@@ -1,4 +1,4 @@
-/** Slow (about 5 s): a writing process is killed without warning twenty times, and every write that it acknowledged is there. */
+/** Kills a writing process 20 times with SIGKILL, and checks that no acknowledged write is lost. Takes about 5 s. */
 
 import { expect, test } from '@jest/globals';
 import { liveSession } from '../../../app/storage/live-tokens.ts';
@@ -10,7 +10,7 @@ import { openEmbedded, openEmbeddedReader, temporaryFile } from './temporary.ts'
 const KILLS = 20;
 const FIRST_OF_ROUND = 100_000;
 
-/** Whether all is there that an acknowledged number stands for: its account, with the password that was set, and a session. */
+/** Whether the account, new password and session for a number are all stored. */
 async function isWhole(reader: AccountReader, number: number): Promise<boolean> {
   const { uid, normalizedEmail } = accountOf(number);
   const found = await reader.sessionWithAccount(sessionOf(number, accountOf(number)).storedId, REQUESTER);
@@ -19,7 +19,7 @@ async function isWhole(reader: AccountReader, number: number): Promise<boolean> 
   return live?.account.uid === uid && account?.authSalt === passwordOf(number, BIRTH + 1).authSalt;
 }
 
-/** The steps of an account that are stored, and those that are told of: they must be the same. */
+/** Checks that an account's stored changes match its events. */
 async function expectStepsTold(store: AccountStore, number: number, told: ReadonlySet<string>): Promise<void> {
   const { uid } = accountOf(number);
   const account = await store.accountByUid(uid, REQUESTER);
@@ -41,12 +41,12 @@ async function allEvents(store: AccountStore): Promise<Set<string>> {
   }
 }
 
-test('what was acknowledged is there after every kill, for a reader that comes first and for the next writer', async () => {
+test('acknowledged writes survive every kill, for both a reader and the next writer', async () => {
   const { file, remove } = await temporaryFile();
   const acknowledged: number[] = [];
   for (let kill = 0; kill < KILLS; kill += 1) {
     const child = runChild('acknowledging-writer.ts', [file, String(kill * FIRST_OF_ROUND)]);
-    // Each time at another moment: after one write, two, three ... and some ms more.
+    // Vary the number of writes and the delay before each kill.
     await child.until('write', (lines) => lines.length > kill);
     await new Promise((resolve) => setTimeout(resolve, kill % 7));
     await child.kill();
@@ -59,7 +59,7 @@ test('what was acknowledged is there after every kill, for a reader that comes f
   }
   const store = openEmbedded(file);
   for (const number of acknowledged) expect(await isWhole(store, number)).toBe(true);
-  // What a killed process was about to do is there with its event or not at all.
+  // An interrupted change must be stored together with its event, or not at all.
   const told = await allEvents(store);
   for (const number of acknowledged) await expectStepsTold(store, number + 1, told);
   await store.close();

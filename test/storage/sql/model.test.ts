@@ -1,4 +1,4 @@
-/** The embedded store beside the model. */
+/** Runs the model-based test on SQLite. */
 
 import { test } from '@jest/globals';
 import { expectAsModel } from '../model-walk.ts';
@@ -6,7 +6,7 @@ import { openEmbedded, temporaryFile } from './temporary.ts';
 
 const RUNS = 100;
 
-test('the embedded store answers as the model does', async () => {
+test('the SQLite store matches the reference model', async () => {
   const temporary = await temporaryFile();
   const store = openEmbedded(temporary.file);
   try {

@@ -1,4 +1,4 @@
-/** Two processes that write to one file at the same time: what exactly one caller may get, exactly one gets. */
+/** Tests two processes that write to the same SQLite file. */
 
 import { expect, test } from '@jest/globals';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
@@ -12,7 +12,7 @@ import { openEmbedded, reasonsLog, temporaryFile } from './temporary.ts';
 const ROUNDS = 25;
 const PROCESSES = ['1', '2'];
 
-test('two processes never both get an e-mail, a password set, a token or a session, and no count is lost', async () => {
+test('exactly one process wins each race, and no counter update is lost', async () => {
   const { file, remove } = await temporaryFile();
   const connection = openSqlite({ file, readOnly: false });
   await migrateToLatest(connection.database);
@@ -46,7 +46,7 @@ test('two processes never both get an e-mail, a password set, a token or a sessi
   await remove();
 });
 
-test('a dbwriter refuses a file that another process writes to, and takes it when that process was killed', async () => {
+test('a dbwriter cannot open a locked file until the lock holder is killed', async () => {
   const { file, remove } = await temporaryFile();
   const child = runChild('acknowledging-writer.ts', [file, '0']);
   await child.until('write', (lines) => lines.length > 0);

@@ -1,4 +1,4 @@
-/** Clearing away in the embedded store: what goes, when, how much at once, and what stays. */
+/** Tests which rows SQLite pruning removes, when, and in what batch size. */
 
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { AccountStore } from '../../../app/storage/ports.ts';
@@ -30,7 +30,7 @@ const tell = (at: number) =>
     events: [eventOf('login', account, at)],
   });
 
-test('a session ends when it was idle for long, unless a device holds it or it is dead already', async () => {
+test('revokes idle sessions, except those with a device or already revoked', async () => {
   const idle = sessionOf(1, account);
   const used = sessionOf(2, account, { lastAccessAt: BIRTH + 1 });
   const held = sessionOf(3, account);
@@ -46,7 +46,7 @@ test('a session ends when it was idle for long, unless a device holds it or it i
   expect(deadAt).toEqual([BIRTH + 1001, null, null, BIRTH + 1001]);
 });
 
-test('dead sessions, tokens and accounts stay for their time and then vanish', async () => {
+test('removes revoked sessions, tokens and deleted accounts after the retention period', async () => {
   const gone = accountOf(2);
   await store.createAccount(gone, { replacesUid: undefined, events: [] });
   const session = sessionOf(1, gone);
@@ -59,7 +59,7 @@ test('dead sessions, tokens and accounts stay for their time and then vanish', a
   expect(await store.accountByUid(account.uid, REQUESTER)).toBeDefined();
 });
 
-test('unused tokens vanish after the lifetime of their kind, key fetch tokens after the idle time', async () => {
+test('removes unused tokens after their lifetime, and key fetch tokens after the idle timeout', async () => {
   const kinds = ['keyFetchToken', 'passwordChangeToken', 'accountResetToken', 'passwordForgotToken'] as const;
   for (const [index, kind] of kinds.entries()) await store.createOneTimeToken(tokenOf(kind, index, account), account);
   const left = async () => {
@@ -79,7 +79,7 @@ test('unused tokens vanish after the lifetime of their kind, key fetch tokens af
   expect(await left()).toEqual([false, false, false, false]);
 });
 
-test('messages for a device vanish after 30 days, and nothing younger', async () => {
+test('removes device messages only after 30 days', async () => {
   const device = { uid: account.uid, id: 'd0'.repeat(16) };
   const message = { uid: account.uid, deviceId: device.id, command: 'open', payload: '{}', sender: null };
   for (const createdAt of [BIRTH, BIRTH + 1]) await store.addDeviceCommand({ ...message, createdAt });
@@ -88,7 +88,7 @@ test('messages for a device vanish after 30 days, and nothing younger', async ()
   expect((await store.deviceCommands(device)).map(({ createdAt }) => createdAt)).toEqual([BIRTH + 1]);
 });
 
-test('expired counts and old events vanish, and nothing younger', async () => {
+test('removes only expired counters and old events', async () => {
   const counted = { hits: 1, windowStartedAt: BIRTH, blockedUntil: 0, expiresAt: BIRTH + 100 };
   await store.changeLimit('a', { now: BIRTH, change: () => counted });
   await tell(BIRTH);
@@ -97,7 +97,7 @@ test('expired counts and old events vanish, and nothing younger', async () => {
   expect((await store.eventsAfter(undefined, 10)).map(({ at }) => at)).toEqual([BIRTH + 3 * HOUR_MS]);
 });
 
-test('one call clears away no more than it may, and the last of several answers less', async () => {
+test('removes at most rowsMax rows per call, and fewer in the last batch', async () => {
   for (let number = 0; number < 7; number += 1) {
     await store.createSession(sessionOf(number, account, { deadAt: BIRTH }), TOLD_NOTHING);
   }
@@ -105,7 +105,7 @@ test('one call clears away no more than it may, and the last of several answers 
   expect(await pruned(BIRTH + 501, 3)).toBe(0);
 });
 
-test('what is dead goes after its time, in bounded steps, and nothing that lives', async () => {
+test('prunes in bounded batches without touching live data', async () => {
   const fixture = await openStoreFixture();
   const { writer, reader, clock } = fixture;
   const create = async (email: string) => {

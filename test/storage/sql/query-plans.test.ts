@@ -1,4 +1,4 @@
-/** No step of the store reads more than it needs: every statement finds its rows by an index, however many there are. */
+/** Checks with EXPLAIN QUERY PLAN that every SQL statement uses an index. */
 
 import { DatabaseSync } from 'node:sqlite';
 import { expect, jest, test } from '@jest/globals';
@@ -7,7 +7,7 @@ import type { AccountStore } from '../../../app/storage/ports.ts';
 import { accountOf, BIRTH, deviceOf, eventOf, passwordOf, REQUESTER, sessionOf, tokenOf } from '../records.ts';
 import { openEmbedded, temporaryFile } from './temporary.ts';
 
-/** Every step at least once, in the ways that it can go. */
+/** Runs every account operation, covering its different paths. */
 async function takeEveryStep(store: AccountStore): Promise<void> {
   const account = accountOf(1);
   const events = [eventOf('login', account)];
@@ -99,7 +99,7 @@ async function takeEveryStepOfNodes(store: AssignmentStore): Promise<void> {
   await store.removeNode(service, node);
 }
 
-test('no statement of any step scans a table', async () => {
+test('no statement does a full table scan', async () => {
   const { file, remove } = await temporaryFile();
   const prepare = jest.spyOn(DatabaseSync.prototype, 'prepare');
   const store = openEmbedded(file);

@@ -1,4 +1,4 @@
-/** The embedded dialect: what a file that is missing, foreign, taken or of another release does, and what an open transaction shows. */
+/** Tests the SQLite dialect: missing, invalid and locked files, schema versions, and transaction isolation. */
 
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -41,7 +41,7 @@ afterEach(async () => {
 const account = accountOf(1);
 const created = { replacesUid: undefined, events: [] };
 
-test('a reader waits for a store that is not there, makes no file, and answers once there is one', async () => {
+test('a reader does not create a missing file, and works once it exists', async () => {
   const clock = { now: 0 };
   const reader = closing(openEmbeddedReader(file, { now: () => clock.now }));
   await expect(reader.accountByUid(account.uid, REQUESTER)).rejects.toThrow(StoreUnavailable);
@@ -53,7 +53,7 @@ test('a reader waits for a store that is not there, makes no file, and answers o
   expect((await reader.accountByUid(account.uid, REQUESTER))?.uid).toBe(account.uid);
 });
 
-test('a reader of a file without tables says that the store is unavailable until they are made', async () => {
+test('a reader is unavailable until the tables exist', async () => {
   closing(openSqlite({ file, readOnly: false }));
   const reader = closing(openEmbeddedReader(file));
   await expect(reader.ping()).rejects.toThrow(StoreUnavailable);
@@ -62,7 +62,7 @@ test('a reader of a file without tables says that the store is unavailable until
   await reader.ping();
 });
 
-test('a reader sees at once what was written, and cannot write', async () => {
+test('a reader sees commits immediately, and cannot write', async () => {
   const store = closing(openEmbedded(file));
   await store.ping();
   const reader = closing(openEmbeddedReader(file));
@@ -76,7 +76,7 @@ test('a reader sees at once what was written, and cannot write', async () => {
   await expect(database.deleteFrom('accounts').execute()).rejects.toThrow('readonly');
 });
 
-test('a read sees nothing of a transaction that is still open', async () => {
+test('a read does not see uncommitted data', async () => {
   const connection = closing(openSqlite({ file, readOnly: false }));
   await migrateToLatest(connection.database);
   const { session, find } = {
@@ -92,7 +92,7 @@ test('a read sees nothing of a transaction that is still open', async () => {
   expect(await find([session.storedId])).toEqual({ storedId: session.storedId });
 });
 
-test('a transaction that fails leaves nothing, and the next one runs', async () => {
+test('a failed transaction rolls back, and the next one succeeds', async () => {
   const { database } = closing(openSqlite({ file, readOnly: false }));
   await migrateToLatest(database);
   const insert = (fail: boolean) =>
@@ -106,7 +106,7 @@ test('a transaction that fails leaves nothing, and the next one runs', async () 
   expect(await database.selectFrom('sessions').selectAll().execute()).toHaveLength(1);
 });
 
-test('a file has one writer: a second is refused until the first has gone', async () => {
+test('a second writer is rejected until the first has closed', async () => {
   const first = openEmbedded(file);
   await first.ping();
   const { log, reasons } = reasonsLog();
@@ -118,7 +118,7 @@ test('a file has one writer: a second is refused until the first has gone', asyn
   await closing(openEmbedded(file)).ping();
 });
 
-test('a file that is no database makes the store unavailable, and stays as it is', async () => {
+test('a file that is not a database makes the store unavailable', async () => {
   await writeFile(
     file,
     'a letter to a friend, of more than a hundred characters, so that it is long enough to be looked at',
@@ -128,14 +128,14 @@ test('a file that is no database makes the store unavailable, and stays as it is
   }
 });
 
-test('an older schema is refused by a writer that may not change it', async () => {
+test('a writer rejects an outdated schema if migration is off', async () => {
   const { log, reasons } = reasonsLog();
   const store = closing(openEmbedded(file, { migrate: false, log }));
   await expect(store.ping()).rejects.toThrow(StoreUnavailable);
   expect(reasons).toEqual([`the store's schema lacks ${STEPS.join(', ')}: migrate it first`]);
 });
 
-test('the schema of a newer release is refused, by every writer, and left alone', async () => {
+test('a writer always rejects the schema of a newer release', async () => {
   const { database, close } = openSqlite({ file, readOnly: false });
   expect(await pendingMigrations(database)).toEqual(STEPS);
   expect(await migrateToLatest(database)).toEqual(STEPS);
@@ -153,11 +153,11 @@ test('the schema of a newer release is refused, by every writer, and left alone'
   }
 });
 
-test('a change of the schema that fails midway leaves the schema as it was', async () => {
+test('a migration that fails midway is rolled back', async () => {
   const { database } = closing(openSqlite({ file, readOnly: false }));
-  // The last table of the step is in the way, so that all before it has been made when it fails.
+  // Conflict with the migration's last table, so that it fails after creating all the others.
   await database.schema.createTable('events').addColumn('cursor', 'text').execute();
-  await expect(migrateToLatest(database)).rejects.toThrow('could not be brought to this release');
+  await expect(migrateToLatest(database)).rejects.toThrow('could not be migrated');
   const tables = await database.introspection.getTables();
   expect(tables.map(({ name }) => name)).toEqual(['events']);
   await database.schema.dropTable('events').execute();

@@ -1,4 +1,4 @@
-/** A folder of a test's own, and stores in it. */
+/** Helpers for SQLite stores in temporary directories. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ export interface TemporaryFile {
   remove(): Promise<void>;
 }
 
-/** The path of a store that is not there yet. */
+/** Creates a temporary directory, and returns the path for a database in it. */
 export async function temporaryFile(parent = tmpdir()): Promise<TemporaryFile> {
   const folder = await mkdtemp(join(parent, 'picl-idp-sql-'));
   return { folder, file: join(folder, 'accounts.sqlite'), remove: () => rm(folder, { recursive: true, force: true }) };
@@ -21,7 +21,7 @@ export async function temporaryFile(parent = tmpdir()): Promise<TemporaryFile> {
 
 const SILENT = pino({ level: 'silent' });
 
-/** A log, and the message of each error that it was told. */
+/** Creates a logger that collects the messages of logged errors. */
 export function reasonsLog(): { log: Logger; reasons: string[] } {
   const reasons: string[] = [];
   return { log: pino({}, { write: (line: string) => void reasons.push(JSON.parse(line).err.message) }), reasons };
@@ -33,7 +33,7 @@ export function openEmbedded(file: string, { migrate = true, log = SILENT, now =
   return openStore({ settings, ...context, migrate, now, log });
 }
 
-/** A new store in a folder of its own, which goes with it. */
+/** Opens a store in a temporary directory, which is removed on close. */
 export async function openTemporary() {
   const { file, remove } = await temporaryFile(memoryTmpdir());
   const store = openEmbedded(file);

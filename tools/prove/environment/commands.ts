@@ -1,4 +1,4 @@
-/** Operators' commands on the ring of a proof, as they type them. */
+/** Runs `picl-idp` commands against the test cluster, as an operator would. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,20 +8,20 @@ import { text } from 'node:stream/consumers';
 import type { ProofContext } from '../proof-row.ts';
 import { everyRegion, type RingNode } from '../ring/plan.ts';
 
-/** Stands before each line of a command, in the progress of a proof. */
+/** Prefix of command output in progress messages. */
 export const COMMAND_MARK = '> ';
 
 interface CommandOptions {
-  /** Planned beside those with which the ring began. @default - none */
+  /** Extra nodes to include in the cluster plan. @default - none */
   readonly beside?: readonly RingNode[];
-  /** At a line with this text the command is interrupted, as by Ctrl-C. @default - it runs to its end */
+  /** Sends SIGINT when an output line contains this text. @default - the command runs to completion */
   readonly stopAt?: string;
 }
 
 /**
- * @param command what follows `picl-idp`, without the ring.
- * @returns the seconds that it took.
- * @throws Error with what it said, unless it ends well or is interrupted as asked.
+ * @param command the arguments of `picl-idp`, without `--ring`.
+ * @returns the duration in seconds.
+ * @throws Error with the command's stderr, unless it succeeds or is interrupted as requested.
  */
 export async function operate(
   { environment: { ring }, progress }: Pick<ProofContext, 'environment' | 'progress'>,
@@ -43,6 +43,6 @@ export async function operate(
   });
   const [said, [code]] = await Promise.all([text(child.stderr), once(child, 'close')]);
   if (stopAt === undefined ? code !== 0 : !child.killed)
-    throw new Error(`picl-idp ${command} ended with ${code}: ${said}`);
+    throw new Error(`picl-idp ${command} exited with ${code}: ${said}`);
   return Math.round((performance.now() - begunAt) / 1000);
 }

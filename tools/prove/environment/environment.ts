@@ -1,4 +1,7 @@
-/** What the rows of a proof run on, one after the other: one ring, stores of both regions on it, services on demand. */
+/**
+ * The environment shared by fault-injection scenarios: one Cassandra cluster, a store per region, and services that
+ * start on demand.
+ */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { pino } from 'pino';
@@ -17,26 +20,26 @@ import { type Witness, witnessOf } from './witness.ts';
 
 export interface ProofEnvironment {
   readonly ring: Ring;
-  /** The two that serve; when one is lost it is the second. */
+  /** The two serving regions. Scenarios that lose a region lose the second. */
   readonly regions: readonly [string, string];
   readonly witness: Witness;
-  /** The store of a region, as a dbwriter there has it, once it answers. @param options `aheadMs`: how far its clock is ahead. */
+  /** Returns a region's connected dbwriter store. @param options `aheadMs` sets its clock ahead. */
   store(region: string, options?: { readonly aheadMs?: number }): Promise<Store>;
-  /** A region's store whose rows end within seconds instead of years. */
+  /** Returns a region's store with TTLs of seconds instead of years. */
   shortClocks(region: string): Promise<ShortClocks>;
   /** The stores of both regions, for a workload. */
   testbed(random: Random): Promise<Testbed>;
-  /** An operator in each region: it reads from the region's own quorum, without confirmation by other regions, fenced or not. */
+  /** Returns a region's operator session. It reads at LOCAL_QUORUM, ignores fences and makes no confirmation reads. */
   operatorIn(region: string): Operator;
   /** Opens a region's store again, as a starting service does, and queries it. */
   startStore(region: string): Promise<void>;
-  /** Declares the second region lost, or takes it back, as `picl-idp region` does; services know of it when it resolves. */
+  /** Fences or unfences the second region as `picl-idp region` does, and waits until services have seen the change. */
   fence(verb: 'fence' | 'unfence'): Promise<void>;
-  /** Kills nodes of both regions from now on. */
+  /** Starts killing nodes in both regions. */
   startKilling(random: Random): Killing;
-  /** dbwriters and webheads of both regions, started when they are first asked for. */
+  /** Returns the dbwriters and webheads of both regions, starting them on first use. */
   services(): Promise<Services>;
-  /** Heals every cut, starts all nodes, and waits until they see each other and no hints are left. */
+  /** Heals all partitions, starts all nodes, and waits until they see each other and all hints are delivered. */
   mend(progress: (text: string) => void): Promise<void>;
   close(): Promise<void>;
 }
@@ -44,7 +47,7 @@ export interface ProofEnvironment {
 export const SESSION_IDLE_MS = 28 * 86_400_000;
 const SILENT = pino({ level: 'silent' });
 const QUIET = { log: () => undefined, error: () => undefined };
-/** Services read fences every two seconds, and are promised to know of one within five. */
+/** Services poll for fences every two seconds, and are guaranteed to see one within five. */
 const FENCE_KNOWN_MS = 5000;
 const HINTS_MS_MAX = 180_000;
 const POLL_MS = 500;
@@ -54,7 +57,8 @@ type ProofEnvironmentOptions = Pick<KillingOptions, 'killsMax'> & { readonly rin
 
 export async function openEnvironment({ ring, ...killing }: ProofEnvironmentOptions): Promise<ProofEnvironment> {
   const [first, second] = new Set(ring.nodes.map(({ dataCentre }) => dataCentre));
-  if (first === undefined || second === undefined) throw new RangeError('a proof needs a ring of two regions');
+  if (first === undefined || second === undefined)
+    throw new RangeError('fault-injection tests need a cluster with two regions');
   const operators = new Map([
     [first, await openOperator(ring, first)],
     [second, await openOperator(ring, second)],
@@ -147,21 +151,21 @@ async function repairRing(ring: Ring, progress: (text: string) => void): Promise
   const stateOf = (name: string) => nodes.find((node) => node.name === name)?.state;
   for (const node of ring.nodes) if (stateOf(node.name) === 'frozen') await ring.thaw(node);
   const missing = ring.nodes.filter(({ name }) => stateOf(name) === 'stopped');
-  if (missing.length > 0) progress(`starts ${missing.map(({ name }) => name).join(', ')}`);
+  if (missing.length > 0) progress(`starting ${missing.map(({ name }) => name).join(', ')}`);
   await Promise.all(missing.map((node) => ring.start(node)));
   await ring.together();
   await hintsDelivered(ring, progress);
 }
 
-/** @throws Error when nodes still hold hints for others after a while. */
+/** Waits until all hints are delivered. @throws Error on timeout. */
 export async function hintsDelivered(ring: Ring, progress: (text: string) => void): Promise<void> {
   const deadline = Date.now() + HINTS_MS_MAX;
   for (;;) {
     const held = await Promise.all(ring.nodes.map(hintsHeldBy));
     const left = held.reduce((sum, count) => sum + count, 0);
     if (left === 0) return;
-    if (Date.now() > deadline) throw new Error(`nodes hold hints for ${left} others after ${HINTS_MS_MAX} ms`);
-    progress(`${left} nodes' hints are on their way`);
+    if (Date.now() > deadline) throw new Error(`hints for ${left} nodes are still pending after ${HINTS_MS_MAX} ms`);
+    progress(`waiting for hint delivery to ${left} nodes`);
     await wait(POLL_MS);
   }
 }

@@ -1,4 +1,4 @@
-/** Killing ring nodes with SIGKILL while work goes on: in every region, never two of one region at once. */
+/** Kills random Cassandra nodes with SIGKILL during a workload, at most one per region at a time. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { unreachableFor } from '../ring/management.ts';
@@ -6,27 +6,30 @@ import type { RingNode } from '../ring/plan.ts';
 import type { Ring } from '../ring/ring.ts';
 import type { Random } from '../workload/random.ts';
 
-/** A killed node stays away for up to so long. */
+/** Maximum delay before a killed node is restarted. */
 const AWAY_MS_MAX = 8000;
-/** Between a node's return and the next kill in its region: a node that starts takes a processor for half a minute. */
+/**
+ * Maximum pause between a node's recovery and the next kill in its region. A starting node uses a full core for half a
+ * minute.
+ */
 const PEACE_MS_MAX = 60_000;
 const SEEN_MS_MAX = 120_000;
 const POLL_MS = 250;
 
 export interface Killing {
-  /** Number of nodes that were killed since the start and are back. @throws the error of a node that did not come back */
+  /** Returns how many nodes were killed and have recovered. @throws the error of a node that failed to recover. */
   kills(): number;
-  /** No more kills, once nobody else wants any; resolves when all nodes are back. */
+  /** Stops the kills once no other scenario needs them. Resolves when all nodes have recovered. */
   stop(): Promise<void>;
 }
 
 export interface KillingOptions {
   readonly regions: readonly string[];
-  /** Stops after this many kills in each region since a row last began. @default as long as any row runs */
+  /** Maximum kills per region, counted from the start of the latest scenario. @default unlimited */
   readonly killsMax?: number;
 }
 
-/** @returns the function that starts it. Rows that run at once share the kills, so that no region loses two nodes. */
+/** @returns a function that starts the kills. Concurrent scenarios share them, so that no region loses two nodes. */
 export function createKilling(
   ring: Ring,
   { regions, killsMax = Number.POSITIVE_INFINITY }: KillingOptions,
@@ -80,14 +83,15 @@ export function createKilling(
   };
 }
 
-/** Waits until the others of its region take a node for alive: before that, another one away would be two. */
+/** Waits until the region's other nodes see the node as up. Killing another node before that would break the quorum. */
 async function seenBy(node: RingNode, nodes: readonly RingNode[]): Promise<void> {
   const others = nodes.filter(({ name }) => name !== node.name);
   const deadline = Date.now() + SEEN_MS_MAX;
   for (;;) {
     const unreachable = (await Promise.all(others.map(unreachableFor))).flat();
     if (!unreachable.includes(node.address)) return;
-    if (Date.now() > deadline) throw new Error(`${node.name} is back, and not seen after ${SEEN_MS_MAX} ms`);
+    if (Date.now() > deadline)
+      throw new Error(`${node.name} has restarted, but its peers still see it as down after ${SEEN_MS_MAX} ms`);
     await wait(POLL_MS);
   }
 }

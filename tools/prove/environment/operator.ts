@@ -1,4 +1,4 @@
-/** What a proof does to a ring as its operator: statements that no service may send. */
+/** A Cassandra session with the operator role, for test statements that services may not run. */
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,17 +8,17 @@ import { closableClient } from '../../../app/storage/cassandra/closable-client.t
 import type { Ring } from '../ring/ring.ts';
 
 export interface Operator {
-  /** Runs a statement that does no harm when it runs twice, again while the ring is busy. @returns its rows, with values as the driver has them. */
+  /** Runs an idempotent statement, retrying while the cluster is busy. @returns the driver's raw rows. */
   execute(cql: string, parameters?: readonly unknown[]): Promise<readonly Readonly<Record<string, unknown>>[]>;
   close(): Promise<void>;
 }
 
 const RECONNECT_MS = 2000;
 const READ_MS_MAX = 30_000;
-/** A ring whose nodes are killed, on a machine with two processors, may be busy for so long. */
+/** On a two-core host, the cluster can be unresponsive for this long while nodes are being killed. */
 const BUSY_MS_MAX = 120_000;
 const BETWEEN_TRIES_MS = 250;
-/** Those that serve have one schema by then. With nodes away the ring as a whole never has. */
+/** Live nodes agree within this time. Full schema agreement is impossible while nodes are down. */
 const AGREEMENT_SECONDS_MAX = 1;
 
 /** Connects to a region as operator. */
@@ -32,7 +32,7 @@ export async function openOperator(ring: Ring, region: string): Promise<Operator
     contactPoints: nodes.map(({ address }) => address),
     localDataCenter: region,
     protocolOptions: { port: nodes[0]?.cqlPort ?? 0, maxSchemaAgreementWaitSeconds: AGREEMENT_SECONDS_MAX },
-    // Read for each connection: proofs replace the password.
+    // Read for each connection, because some scenarios rotate the password.
     authProvider: Object.defineProperty(
       new cassandra.auth.PlainTextAuthProvider(login()['username'] ?? '', ''),
       'password',
@@ -60,7 +60,7 @@ export async function openOperator(ring: Ring, region: string): Promise<Operator
   };
 }
 
-/** Whether the ring was too busy to answer, rather than refused the statement. */
+/** Whether an error is transient, as opposed to a rejected statement. */
 function isBusy(error: unknown, { errors, types }: typeof cassandraDriver): boolean {
   const { overloaded, readTimeout, writeTimeout, unavailableException, isBootstrapping } = types.responseErrorCodes;
   const codes = [overloaded, readTimeout, writeTimeout, unavailableException, isBootstrapping];

@@ -1,4 +1,4 @@
-/** A region's store whose rows end within seconds instead of years, for proofs of what is there when every clock has run out. */
+/** A store whose TTLs are scaled from years down to seconds, for testing what remains after rows expire. */
 
 import { pino } from 'pino';
 import { DEAD_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
@@ -10,7 +10,7 @@ import type { Ring } from '../ring/ring.ts';
 import { withRetries } from '../workload/with-retries.ts';
 import type { Operator } from './operator.ts';
 
-/** What lives longest of all that ends by itself, a mark of death, lives for so long here. All other rows end in proportion. */
+/** The scaled value of the longest TTL, which revocation markers have. All other TTLs scale in proportion. */
 export const LONGEST_MS = 10_000;
 
 export interface ShortClocks {
@@ -18,7 +18,7 @@ export interface ShortClocks {
   readonly client: RingClient;
 }
 
-/** Opens the store of a region, as a dbwriter there has it but for its clocks. Closing the store closes the client. */
+/** Opens a region's dbwriter store with scaled TTLs. Closing the store closes the client. */
 export async function openWithShortClocks(
   ring: Ring,
   {
@@ -46,16 +46,16 @@ export async function openWithShortClocks(
   return { store, client };
 }
 
-/** Statements name the time that their row has `seconds`; 0 is no end. */
+/** Scales a statement's `seconds` parameter, which is its TTL. 0 means no expiry. */
 function shortened(values: Values, longestMs: number): Values {
   if (!('seconds' in values) || values.seconds === 0) return values;
   return { ...values, seconds: Math.ceil((Number(values.seconds) * longestMs) / 1000 / DEAD_SECONDS) };
 }
 
-/** What is read at the end. With nodes away each change of a table waits for a while. */
+/** Only the tables that the final check reads, because each ALTER is slow while nodes are down. */
 const TABLES = ['picl_claims.accounts', 'picl.account_emails', 'picl.sessions', 'picl.one_time_tokens'];
 
-/** From now on tombstones are purged after some seconds. */
+/** Lowers `gc_grace_seconds`, so that tombstones can be purged within seconds. */
 export async function shortenGrace(operator: Operator, graceSeconds: number) {
   const before: { readonly table: string; readonly seconds: number }[] = [];
   for (const table of TABLES) {

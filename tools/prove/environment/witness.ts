@@ -1,4 +1,4 @@
-/** A ring with its witness and without: claims are replicated to one node of a third region, or they are not. */
+/** Turns replication of claims to the test cluster's witness on and off. */
 
 import { dataCentresClause, describeReplication, readReplication } from '../../../app/operator/cluster/replication.ts';
 import type { Replication } from '../../../app/operator/cluster/ring-plan.ts';
@@ -8,11 +8,14 @@ import type { Operator } from './operator.ts';
 const CLAIMS = 'picl_claims';
 
 export interface Witness {
-  /** Gives the witness a part in every decision on claims; the first time it starts, with all regions there. It stays until the ring is given back. */
+  /**
+   * Adds the witness as a replica of the claims. The first call starts the node and needs all regions up. The node runs
+   * until the cluster is released.
+   */
   join(): Promise<void>;
   /**
-   * Takes its part away, unless it has none. Any four of seven and any four of six share a replica, so that no decision is lost on the
-   * way, in either direction.
+   * Removes the witness replica, if present. Quorums of four out of seven and four out of six always overlap, so
+   * neither change loses an LWT.
    */
   leave(): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** The checker of histories: every rule over every story. */
+/** The history checker: applies every consistency rule to each account and token. */
 
 import { claimViolations } from './claim-rules.ts';
 import type { History, Violation } from './history.ts';
@@ -7,7 +7,7 @@ import { passwordViolations } from './password-rules.ts';
 import { storiesOf } from './stories.ts';
 import { tokenViolations } from './token-rules.ts';
 
-/** Every violation in a history, with the operations that show it; none when it is correct. */
+/** Returns all violations in a history, each with the operations involved. */
 export function checkHistory(history: History): readonly Violation[] {
   const stories = storiesOf(history);
   return [

@@ -1,4 +1,7 @@
-/** Rules on claims: an e-mail has one account; an account exists only if an operation created it, is found by readers, and ends only by a deletion. */
+/**
+ * Consistency rules for accounts. An email has at most one account, which exists only if it was created, and stays
+ * readable until it is deleted or replaced.
+ */
 
 import {
   type AccountWrite,
@@ -25,7 +28,7 @@ export function claimViolations(story: AccountStory, history: History): readonly
   ];
 }
 
-/** An acknowledged account exists at the end, unless an operation may have ended it. */
+/** An acknowledged account must be in the final state, unless it may have been deleted or replaced. */
 function lostAccounts(story: AccountStory): readonly Violation[] {
   const { email, creates, verifies, sets, finals } = story;
   if (finals.length === 0) return [];
@@ -38,9 +41,9 @@ function lostAccounts(story: AccountStory): readonly Violation[] {
   return [...lost].map(([uid, own]) => {
     const holder = finals.find(({ seen }) => seen !== undefined && seen.uid !== uid)?.seen;
     if (holder === undefined)
-      return object(story, 'lost-write', own, `the account ${uid} of ${email} is gone, and nobody ended it`);
+      return object(story, 'lost-write', own, `account ${uid} of ${email} is missing but was never deleted`);
     const others = creates.filter((one) => one.uid === holder.uid);
-    const text = `${email} was given to ${uid} and to ${holder.uid}, and nobody ended the first`;
+    const text = `${email} was given to both ${uid} and ${holder.uid}, although the first was never deleted`;
     return object(story, 'duplicate-claim', [...own, ...others], text);
   });
 }
@@ -55,7 +58,7 @@ function endedAccounts(story: AccountStory): readonly Violation[] {
       ...creates.filter(({ replacesUid, outcome }) => replacesUid === seen.uid && outcome === 'ok'),
     ];
     if (enders.length === 0) return [];
-    return [object(story, 'lost-write', enders, `the account ${seen.uid} was ended, and stands in ${region}`)];
+    return [object(story, 'lost-write', enders, `account ${seen.uid} was deleted or replaced but exists in ${region}`)];
   });
 }
 
@@ -67,7 +70,7 @@ function lostVerifications(story: AccountStory): readonly Violation[] {
       ...story.creates.filter(({ uid, outcome, verified }) => uid === seen.uid && outcome === 'ok' && verified),
     ];
     if (lost.length === 0) return [];
-    return [object(story, 'lost-write', lost, `the account ${seen.uid} was verified, and is not in ${region}`)];
+    return [object(story, 'lost-write', lost, `account ${seen.uid} was verified but is unverified in ${region}`)];
   });
 }
 
@@ -80,7 +83,7 @@ function replacedAndVerified(story: AccountStory): readonly Violation[] {
     const verified = verifies.filter(({ uid, outcome }) => uid === replaced && outcome === 'ok');
     const isDeleted = deletes.some((one) => one.uid === replaced && mayHaveHappened(one));
     if (verified.length === 0 || isDeleted) return [];
-    const text = `the account ${replaced} was verified, and was replaced as unverified by ${create.uid}`;
+    const text = `account ${replaced} was verified but ${create.uid} replaced it as unverified`;
     return [object(story, 'replaced-and-verified', [...verified, create], text)];
   });
 }
@@ -104,7 +107,7 @@ function describe({ seen }: FinalAccount): string {
   return `${uid}, ${verified ? 'verified' : 'unverified'}, generation ${generation}, ${JSON.stringify(fields)}`;
 }
 
-/** An account that stands was made by somebody who was not refused, is found by its uid, and is opened by its password. */
+/** An existing account must come from a create that was not rejected, be readable by uid, and accept its password. */
 function unusableAccounts(story: AccountStory): readonly Violation[] {
   return story.finals.flatMap(({ seen, region, inDirectory, opens }) => {
     if (seen === undefined) return [];
@@ -112,18 +115,18 @@ function unusableAccounts(story: AccountStory): readonly Violation[] {
     const makers = makersOf(story, uid);
     const faults: Violation[] = [];
     if (!makers.some((one) => one.kind === 'create' && mayHaveHappened(one)))
-      faults.push(object(story, 'from-nobody', makers, `nobody made the account ${uid} that stands in ${region}`));
+      faults.push(object(story, 'from-nobody', makers, `account ${uid} exists in ${region} but was never created`));
     if (!inDirectory)
       faults.push(
-        object(story, 'claim-without-directory', makers, `the account ${uid} is not found by its uid in ${region}`),
+        object(story, 'claim-without-directory', makers, `account ${uid} cannot be found by uid in ${region}`),
       );
     if (!opens)
-      faults.push(object(story, 'nobody-can-log-in', makers, `no password opens the account ${uid} in ${region}`));
+      faults.push(object(story, 'nobody-can-log-in', makers, `no password works for account ${uid} in ${region}`));
     return faults;
   });
 }
 
-/** Every refusal needs a cause: another operation that may have taken effect before the refusal was answered. */
+/** Every rejection needs a cause: another operation that may have taken effect before the rejection was returned. */
 function refusals(story: AccountStory): readonly Violation[] {
   const { creates, verifies, sets, deletes } = story;
   const refused = [...creates, ...verifies, ...sets, ...deletes].filter(({ outcome }) => outcome === 'refused');
@@ -135,7 +138,7 @@ function refusals(story: AccountStory): readonly Violation[] {
             story,
             'refused-without-reason',
             [one],
-            `${one.kind} of ${one.uid} was refused, and nothing speaks against it`,
+            `${one.kind} of ${one.uid} was rejected without a conflicting operation`,
           ),
         ],
   );
@@ -147,7 +150,7 @@ function causesOf(story: AccountStory, refused: AccountWrite): readonly AccountW
   if (refused.kind === 'create') return done(creates);
   const { uid } = refused;
   const own = (all: readonly AccountWrite[]) => done(all).filter((one) => one.uid === uid);
-  // An operation on an account that may not exist yet may be refused as unknown.
+  // If the account may not exist yet, it is valid to reject the operation as unknown.
   const creation = creates.find((one) => one.uid === uid);
   const isCertain = creation?.outcome === 'ok' && isBefore(creation, refused);
   const causes = [...endersOf(story, uid), ...(isCertain ? [] : [refused])];
@@ -164,7 +167,7 @@ function causesOf(story: AccountStory, refused: AccountWrite): readonly AccountW
   }
 }
 
-/** An account that was ended is not read any more once its end can be read. */
+/** A read must not return a deleted account once the deletion has had time to replicate. */
 function endedReads(story: AccountStory, history: History): readonly Violation[] {
   return story.reads.flatMap((read) => {
     const { seen, region, outcome } = read;
@@ -174,12 +177,17 @@ function endedReads(story: AccountStory, history: History): readonly Violation[]
     );
     if (over.length === 0) return [];
     return [
-      object(story, 'ended-account-read', [...over, read], `the account ${seen.uid} was ended, and read in ${region}`),
+      object(
+        story,
+        'ended-account-read',
+        [...over, read],
+        `account ${seen.uid} was read in ${region} after its deletion`,
+      ),
     ];
   });
 }
 
-/** An account that stands is found in every region: an absence is confirmed with all regions before it is answered. */
+/** An existing account must be found from every region, because a miss is confirmed globally. */
 function missingReads(story: AccountStory): readonly Violation[] {
   const { creates, verifies, sets, reads } = story;
   const acknowledged = [...creates, ...verifies, ...sets].filter(({ outcome }) => outcome === 'ok');

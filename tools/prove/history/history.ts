@@ -1,36 +1,36 @@
-/** What happened to accounts and tokens as clients saw it: the operations of a run, and what each region held at its end. */
+/** Types for a recorded history: the operations of a run as clients observed them, and each region's final state. */
 
 import type { OneTimeTokenKind } from '../../../app/storage/records.ts';
 
 export interface History {
   readonly operations: readonly Operation[];
   readonly final: FinalState;
-  /** ms that a write may take, at most, until it is read in another region that can be reached. */
+  /** Maximum replication lag to a reachable region, in ms. */
   readonly lagMsMax: number;
 }
 
 /**
- * How an operation ended for its client. `ok`: acknowledged. `refused`: it did not happen, for a reason that another operation
- * caused. `unavailable`: it did not happen, since the store could not serve it. `unknown`: it may have happened, or may still happen.
+ * `ok`: acknowledged. `refused`: not applied, because of a conflicting operation. `unavailable`: not applied, because
+ * the store was unavailable. `unknown`: it may have been applied, or may be applied later.
  */
 export type Outcome = 'ok' | 'refused' | 'unavailable' | 'unknown';
 
 interface Attempt {
   /** Names the operation in a violation; unique in its history. */
   readonly id: string;
-  /** Where it was asked for. */
+  /** The region that received the request. */
   readonly region: string;
-  /** ms, by one clock for all clients. */
+  /** In ms, on a clock shared by all clients. */
   readonly invokedAt: number;
-  /** When the answer came; for an unknown outcome, when the client stopped waiting. */
+  /** When the response arrived or, for an unknown outcome, when the client gave up. */
   readonly completedAt: number;
   readonly outcome: Outcome;
 }
 
-/** What one password change writes. Fields with values of two changes prove that they were mixed. */
+/** The values that one password change writes. The checker uses them to detect fields mixed from two changes. */
 export interface PasswordMark {
   readonly generation: number;
-  /** Every field that a password set decides, by name. No two sets of an account write the same into all of them. */
+  /** All password fields, by name. Their combination is unique to one change. */
   readonly fields: Readonly<Record<string, string>>;
 }
 
@@ -57,7 +57,7 @@ export interface SetPassword extends OfAccount {
 export interface Delete extends OfAccount {
   readonly kind: 'delete';
 }
-/** The account of an e-mail was read; `seen` counts when the outcome is `ok`. */
+/** A read of an account by email. `seen` is meaningful only if the outcome is `ok`. */
 export interface ReadAccount extends Attempt {
   readonly kind: 'read-account';
   readonly email: string;
@@ -75,7 +75,7 @@ export interface SessionCreation extends OfToken {
 export interface SessionEnd extends OfToken {
   readonly kind: 'session-death';
 }
-/** A request signed by the session: `refused` means that it was called invalid. */
+/** A request signed with the session. `refused` means that the session was rejected as invalid. */
 export interface SessionUse extends OfToken {
   readonly kind: 'session-use';
 }
@@ -84,12 +84,12 @@ export interface TokenCreation extends OfToken {
   readonly tokenKind: OneTimeTokenKind;
   readonly uid: string;
   readonly generation: number;
-  /** Of one such name an account has one token alive, the newest; undefined where it may have many. */
+  /** Groups tokens of which only the newest is valid. Undefined if several may be valid. */
   readonly newestOf: string | undefined;
   /** ms; rules ignore the token from then on. */
   readonly expiresAt: number;
 }
-/** A one-time token was used up. */
+/** An attempt to consume a one-time token. */
 export interface TokenUse extends OfToken {
   readonly kind: 'token-use';
 }
@@ -107,13 +107,13 @@ export interface SeenAccount {
   readonly fields: Readonly<Record<string, string>>;
 }
 
-/** What each region answers when everything has converged. */
+/** The state of each region after convergence. */
 export interface FinalState {
   /** ms; when it was read. */
   readonly at: number;
-  /** One for each region and e-mail of the history. */
+  /** One entry per region and email in the history. */
   readonly accounts: readonly FinalAccount[];
-  /** One for each region and token of the history. */
+  /** One entry per region and token in the history. */
   readonly tokens: readonly FinalToken[];
 }
 
@@ -123,21 +123,21 @@ export interface FinalAccount {
   readonly seen: SeenAccount | undefined;
   /** Whether the account is found by its uid. */
   readonly inDirectory: boolean;
-  /** Whether its password, as its last set made it, opens it. */
+  /** Whether the stored password fields would pass a login. */
   readonly opens: boolean;
 }
 
 export interface FinalToken {
   readonly region: string;
   readonly storedId: string;
-  /** Whether a service there would take it. */
+  /** Whether a service in that region would accept the token. */
   readonly usable: boolean;
 }
 
-/** A broken rule, with its subject and the names of the operations that show it. */
+/** A violated rule, with its subject and the ids of the operations involved. */
 export interface Violation {
   readonly rule: Rule;
-  /** An e-mail or a token's stored id. */
+  /** An email or a token's stored id. */
   readonly subject: string;
   readonly operations: readonly string[];
   readonly text: string;
@@ -164,7 +164,7 @@ export type Rule =
   | 'refused-without-reason'
   | 'no-order';
 
-/** Whether an operation was acknowledged, or may have happened all the same. */
+/** Whether an operation was acknowledged or has an unknown outcome. */
 export function mayHaveHappened({ outcome }: { outcome: Outcome }): boolean {
   return outcome === 'ok' || outcome === 'unknown';
 }

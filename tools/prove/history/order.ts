@@ -1,12 +1,12 @@
-/** Searches an order of the writes on one e-mail in which each has the answer that it was given. */
+/** Checks that the writes to one email are linearizable. */
 
 import { type AccountWrite, mayHaveHappened, type Violation } from './history.ts';
 import { type AccountStory, namesOf } from './stories.ts';
 
-/** Steps of one search. Writes on one e-mail depend on each other by uid and generation, so that searches in real histories are short. */
+/** Search limit. Real histories need few steps, because uids and generations constrain the order. */
 const STEPS_MAX = 200_000;
 
-/** The claim's row; undefined: no account has the e-mail. */
+/** The modeled account row; undefined if the email has no account. */
 type Claim = { readonly uid: string; readonly verified: boolean; readonly generation: number } | undefined;
 
 interface Position {
@@ -15,8 +15,8 @@ interface Position {
 }
 
 /**
- * The claim is one row that changes in single steps, so such an order exists, and ends with what stands at the end. The other rules of this
- * folder find known kinds of violations; this search finds all others.
+ * Searches for a sequential order of the writes that explains their outcomes and the final state. The other rules
+ * detect known kinds of violation; this search catches the rest.
  * @see Wing and Gong, Testing and Verifying Concurrent Objects, 1993
  */
 export function orderViolations(story: AccountStory): readonly Violation[] {
@@ -31,8 +31,8 @@ export function orderViolations(story: AccountStory): readonly Violation[] {
   const left = writes.filter((one, index) => one.outcome === 'ok' && !search.deepest.has(index));
   const text = search.undecided
     ? `no order of ${writes.length} writes was found in ${STEPS_MAX} steps`
-    : `the writes on ${email} have no order in which each could be answered as it was`;
-  // When every acknowledged write has a place, it is the end that none of the orders leads to.
+    : `the writes to ${email} are not linearizable`;
+  // If all acknowledged writes could be ordered, the mismatch is in the final state, so report them all.
   return [{ rule: 'no-order', subject: email, operations: namesOf(left.length > 0 ? left : writes), text }];
 }
 
@@ -55,7 +55,7 @@ function findOrder(writes: readonly AccountWrite[], end: Claim) {
   return { found: false, undecided: true, deepest };
 }
 
-/** The position after one more write; none when the write could not have been acknowledged there. */
+/** Returns the search state after one more write, or nothing if the write cannot succeed at that point. */
 function withNext(writes: readonly AccountWrite[], { placed, claim }: Position, index: number): readonly Position[] {
   const write = writes[index];
   const after = write === undefined ? undefined : apply(write, claim);
@@ -63,8 +63,8 @@ function withNext(writes: readonly AccountWrite[], { placed, claim }: Position, 
 }
 
 /**
- * The writes that may come next: those that began before every acknowledged one that is left had ended. The last named is tried first:
- * an acknowledged write rather than an unknown one, an earlier rather than a later.
+ * Returns the writes that may come next: those invoked before any remaining acknowledged write completed. The search
+ * pops from the end, so it tries acknowledged before unknown, and earlier before later.
  */
 function nextOf(writes: readonly AccountWrite[], placed: ReadonlySet<number>) {
   const left = [...writes.keys()].filter((index) => !placed.has(index));
@@ -78,7 +78,7 @@ function nextOf(writes: readonly AccountWrite[], placed: ReadonlySet<number>) {
   };
 }
 
-/** What a write makes of the claim; undefined when it could not have been acknowledged then. */
+/** Applies a write to the model. Returns undefined if its precondition fails. */
 function apply(write: AccountWrite, claim: Claim): { readonly claim: Claim } | undefined {
   const isOwn = claim !== undefined && claim.uid === write.uid;
   switch (write.kind) {

@@ -1,4 +1,7 @@
-/** Rules on password changes: all values of an account come from one change, an acknowledged change is not lost, and a generation never decreases. */
+/**
+ * Consistency rules for passwords. All fields come from one change, acknowledged changes are not lost, and the
+ * generation never decreases.
+ */
 
 import {
   type FinalAccount,
@@ -21,16 +24,16 @@ export function passwordViolations(story: AccountStory, history: History): reado
   ];
 }
 
-/** Of the sets that saw one generation one is acknowledged at most. */
+/** At most one password change per observed generation may be acknowledged. */
 function setsTwice(story: AccountStory): readonly Violation[] {
   const acknowledged = story.sets.filter(({ outcome }) => outcome === 'ok');
   const bySight = Map.groupBy(acknowledged, ({ uid, seenGeneration }) => `${uid} at generation ${seenGeneration}`);
   return [...bySight].flatMap(([what, sets]) =>
-    sets.length < 2 ? [] : [object(story, 'password-set-twice', sets, `${sets.length} passwords were set of ${what}`)],
+    sets.length < 2 ? [] : [object(story, 'password-set-twice', sets, `${sets.length} passwords were set for ${what}`)],
   );
 }
 
-/** What is seen of a password is the whole of one set that may have happened. */
+/** Observed password fields must all come from one change that may have been applied. */
 function wrongFields(story: AccountStory, seen: SeenAccount, by: readonly { id: string }[]): readonly Violation[] {
   const makers = makersOf(story, seen.uid);
   const seenFields = Object.entries({ ...seen.fields, generation: String(seen.generation) });
@@ -39,13 +42,18 @@ function wrongFields(story: AccountStory, seen: SeenAccount, by: readonly { id: 
   const whole = makers.filter((maker) => seenFields.every(([name, value]) => has(maker, name, value)));
   if (whole.some(mayHaveHappened)) return [];
   if (whole.length > 0)
-    return [object(story, 'from-nobody', [...whole, ...by], `a password that was not set stands for ${seen.uid}`)];
+    return [object(story, 'from-nobody', [...whole, ...by], `${seen.uid} has the password of a failed change`)];
   const partly = makers.filter((maker) => seenFields.some(([name, value]) => has(maker, name, value)));
   const isMixed = seenFields.every(([name, value]) => partly.some((maker) => has(maker, name, value)));
   return [
     isMixed
-      ? object(story, 'mixed-password', [...partly, ...by], `${seen.uid} has fields of ${partly.length} password sets`)
-      : object(story, 'from-nobody', [...partly, ...by], `${seen.uid} has a password that nobody set`),
+      ? object(
+          story,
+          'mixed-password',
+          [...partly, ...by],
+          `${seen.uid} mixes fields of ${partly.length} password changes`,
+        )
+      : object(story, 'from-nobody', [...partly, ...by], `${seen.uid} has a password that was never set`),
   ];
 }
 
@@ -57,7 +65,7 @@ function lostSets(story: AccountStory, { seen, region }: FinalAccount): readonly
     return Object.entries(fields).some(([name, value]) => seen.fields[name] !== value);
   });
   if (lost.length === 0) return [];
-  const text = `${region} has generation ${seen.generation} of ${seen.uid}, and a later password was acknowledged`;
+  const text = `${region} has generation ${seen.generation} of ${seen.uid}, but a later password was acknowledged`;
   return [object(story, 'lost-write', lost, text)];
 }
 
@@ -70,8 +78,9 @@ interface Sight {
 }
 
 /**
- * Successive reads of one account in one region, and then the end everywhere: neither generation nor verification goes back. What a region read
- * before the account had to be there does not count for it: an absence is confirmed with all regions, which may be ahead of this one.
+ * Monotonic reads: generation and verification never regress within a region, or in the final state. Reads made before
+ * the account had to be replicated are exempt within their region, because their global confirmation may have been
+ * ahead of the local replicas.
  */
 function fallingReads(story: AccountStory, history: History): readonly Violation[] {
   const sights: readonly Sight[] = story.reads.flatMap((read) =>
@@ -90,7 +99,7 @@ function fallingReads(story: AccountStory, history: History): readonly Violation
   return [...among, ...ends.flatMap((end) => falls(story, before.get(end.seen.uid) ?? [], end))];
 }
 
-/** From when on an account must be readable in a region: since anything that was acknowledged of it. */
+/** Returns the time from which an account must be readable in a region, based on its earliest acknowledged write. */
 function thereFrom(
   story: AccountStory,
   uid: string,
@@ -102,7 +111,7 @@ function thereFrom(
   );
 }
 
-/** What was seen of an account before one sight of it, and is not seen any more. */
+/** Finds regressions between one observation of an account and the earlier ones. */
 function falls(story: AccountStory, sights: readonly Sight[], sight: Sight): readonly Violation[] {
   const { uid, generation, verified } = sight.seen;
   const earlier = sights.filter(({ completedAt }) => completedAt < sight.invokedAt);
@@ -113,7 +122,14 @@ function falls(story: AccountStory, sights: readonly Sight[], sight: Sight): rea
     ...(higher === undefined ? [] : [object(story, 'generation-fell', [higher, sight], text)]),
     ...(verifiedBefore === undefined
       ? []
-      : [object(story, 'verified-no-more', [verifiedBefore, sight], `${uid} was read as verified, and then not`)]),
+      : [
+          object(
+            story,
+            'verified-no-more',
+            [verifiedBefore, sight],
+            `${uid} was read as verified, and later as unverified`,
+          ),
+        ]),
   ];
 }
 

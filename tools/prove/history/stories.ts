@@ -1,4 +1,4 @@
-/** Splits a history by e-mail and by token, so that a rule checks one of them at a time. */
+/** Splits a history into one operation log per email and per token, so that rules can check each separately. */
 
 import {
   type AccountWrite,
@@ -75,7 +75,7 @@ export function storiesOf({ operations, final }: History): Stories {
   };
 }
 
-/** The operations that may have ended an account: its deletions, and creations that were to replace it. */
+/** Returns the operations that may have removed an account: deletions, and creates that replace it. */
 export function endersOf({ creates, deletes }: AccountStory, uid: string): readonly AccountWrite[] {
   return [
     ...deletes.filter((one) => one.uid === uid),
@@ -83,7 +83,7 @@ export function endersOf({ creates, deletes }: AccountStory, uid: string): reado
   ].filter(mayHaveHappened);
 }
 
-/** The operations that gave an account a password: its creation, and the password sets; whatever came of them. */
+/** Returns an account's create and password changes, regardless of outcome. */
 export function makersOf({ creates, sets }: AccountStory, uid: string): readonly (Create | SetPassword)[] {
   return [...creates, ...sets].filter((one) => one.uid === uid);
 }

@@ -1,4 +1,7 @@
-/** Rules on tokens: ended tokens stay ended, others are accepted, and one-time tokens are used only once. */
+/**
+ * Consistency rules for tokens. Revoked tokens stay revoked, valid tokens are accepted, and one-time tokens are used
+ * only once.
+ */
 
 import {
   type History,
@@ -14,17 +17,17 @@ import {
 import { type AccountStory, endersOf, makersOf, namesOf, type Stories, type TokenStory } from './stories.ts';
 import { isBefore, mayPrecede, readableFrom } from './timing.ts';
 
-/** An operation that ends a token. */
+/** An operation that revokes or consumes a token. */
 type Killer = Operation;
 
 interface Life {
   readonly story: TokenStory;
   readonly birth: SessionCreation | TokenCreation;
-  /** Everything that ends the token, if it happened. */
+  /** All operations that may have revoked the token. */
   readonly killers: readonly Killer[];
-  /** Tokens of which only the newest lives and which are not certain to be older than this one. */
+  /** Tokens in the same `newestOf` group that may be newer than this one. */
   readonly rivals: readonly TokenCreation[];
-  /** What gave the account the generation that the token carries; undefined when that is older than the history. */
+  /** The write that set the token's generation; undefined if it predates the history. */
   readonly maker: Operation | undefined;
 }
 
@@ -48,7 +51,7 @@ function unborn(story: TokenStory): readonly Violation[] {
   const taken = [...story.uses, ...story.takes].filter(({ outcome }) => outcome === 'ok');
   const { storedId, finals, births } = story;
   if (taken.length === 0 && !finals.some(({ usable }) => usable)) return [];
-  return [object(storedId, 'from-nobody', [...births, ...taken], 'a token that was never made is taken')];
+  return [object(storedId, 'from-nobody', [...births, ...taken], 'a token that was never created was accepted')];
 }
 
 function lifeOf(
@@ -77,7 +80,7 @@ function lifeOf(
   };
 }
 
-/** In one region a token that may be used once is used once, however many ask. */
+/** A one-time token may be consumed at most once per region. */
 function usedTwice({ storedId, takes }: TokenStory): readonly Violation[] {
   const taken = Map.groupBy(
     takes.filter(({ outcome }) => outcome === 'ok'),
@@ -99,12 +102,15 @@ function uses(life: Life, history: History): readonly Violation[] {
       (one) => one !== use && one.outcome === 'ok' && readableFrom(one, use.region, history) < use.invokedAt,
     );
     if (over.length === 0) return [];
-    const text = `a token that was ended was taken in ${use.region}`;
+    const text = `a revoked token was accepted in ${use.region}`;
     return [object(story.storedId, 'dead-token-taken', [...over, use], text)];
   });
 }
 
-/** Whether a token stood for certain while it was used: in whichever region it was made, a refusal is confirmed first. */
+/**
+ * Whether a token was definitely valid throughout a use. Its region does not matter, because rejections are confirmed
+ * globally.
+ */
 function isCertain({ birth, killers, rivals, maker }: Life, use: SessionUse | TokenUse): boolean {
   if (birth.outcome !== 'ok' || !isBefore(birth, use) || isExpired(birth, use.completedAt)) return false;
   if (maker !== undefined && !(maker.outcome === 'ok' && isBefore(maker, use))) return false;
@@ -116,11 +122,11 @@ function isExpired(creation: SessionCreation | TokenCreation, at: number): boole
 }
 
 function refusedUse({ story, birth }: Life, use: SessionUse | TokenUse): Violation {
-  const text = `a token made in ${birth.region} was called invalid in ${use.region}, and nobody had ended it`;
+  const text = `a token created in ${birth.region} and never revoked was rejected in ${use.region}`;
   return object(story.storedId, 'valid-token-refused', [birth, use], text);
 }
 
-/** At the end, an ended token is dead in every region, and any other exists in every region. */
+/** In the final state, a revoked token is invalid in every region, and any other token is valid in every region. */
 function ends({ story, birth, killers, rivals, maker }: Life, { final }: History): readonly Violation[] {
   const { storedId } = story;
   const dead = killers.filter(({ outcome }) => outcome === 'ok');
@@ -128,14 +134,14 @@ function ends({ story, birth, killers, rivals, maker }: Life, { final }: History
   const isLeft = isWhole && killers.length + rivals.length === 0 && !isExpired(birth, final.at);
   return story.finals.flatMap(({ region, usable }) => {
     if (usable && dead.length > 0)
-      return [object(storedId, 'dead-token-alive', [birth, ...dead], `a token that was ended is alive in ${region}`)];
+      return [object(storedId, 'dead-token-alive', [birth, ...dead], `a revoked token is valid in ${region}`)];
     if (!usable && isLeft)
-      return [object(storedId, 'lost-write', [birth], `a token that nobody ended is gone in ${region}`)];
+      return [object(storedId, 'lost-write', [birth], `a token that was never revoked is missing in ${region}`)];
     return [];
   });
 }
 
-/** Where only the newest token lives, one at most is alive at the end. */
+/** At most one token per `newestOf` group is valid in the final state. */
 function severalAlive(
   tokens: readonly TokenStory[],
   rivals: ReadonlyMap<string, readonly TokenCreation[]>,
@@ -150,14 +156,7 @@ function severalAlive(
     return [...Map.groupBy(alive, ({ region }) => region)].flatMap(([region, own]) =>
       own.length < 2
         ? []
-        : [
-            object(
-              newestOf,
-              'dead-token-alive',
-              own,
-              `${own.length} tokens of which one may live are alive in ${region}`,
-            ),
-          ],
+        : [object(newestOf, 'dead-token-alive', own, `${own.length} mutually exclusive tokens are valid in ${region}`)],
     );
   });
 }

@@ -1,4 +1,4 @@
-/** Backups of a test ring's nodes: copies of their folders, in place of snapshots of volumes. */
+/** Backups of test cluster nodes. Directory copies stand in for EBS snapshots. */
 
 import { randomUUID } from 'node:crypto';
 import { cp } from 'node:fs/promises';
@@ -7,17 +7,17 @@ import { markSeen, type VolumeConfig } from '../../../app/cassandra-node/configu
 import { writeOrigin } from '../../../app/machine/origin.ts';
 import type { RingDescription } from './plan.ts';
 
-/** Cassandra compares the times of files with what its log of compactions says. */
+/** Timestamps are preserved, because Cassandra checks file times against its compaction log. */
 const WHOLE = { recursive: true, preserveTimestamps: true };
 
-/** Of a node that stands still meanwhile. */
+/** The node must be paused during the copy. */
 export async function takeBackup(volume: VolumeConfig, { backupsFolder }: RingDescription): Promise<void> {
-  // On a server, the program beside Cassandra does it each minute.
+  // On AWS, the node's sidecar process does this every minute.
   await markSeen(volume.RING_NODE_DATA_FOLDER, Date.now());
   await cp(volume.RING_NODE_DATA_FOLDER, join(backupsFolder, volume.RING_NODE_NAME, String(Date.now())), WHOLE);
 }
 
-/** Does what EC2 and a machine's boot do with a snapshot. */
+/** Restores a backup, as creating a volume from a snapshot and booting the instance would. */
 export async function copyBack(
   backup: string,
   volume: VolumeConfig,

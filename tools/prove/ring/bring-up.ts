@@ -1,4 +1,4 @@
-/** What a test ring gets once, as `picl-idp cluster init --ring` gives it: its logins, keyspaces and tables. */
+/** Initializes a test cluster's roles, keyspaces and tables, as `picl-idp cluster init --ring` does. */
 
 import { type InitializeParts, initializeRing } from '../../../app/operator/cluster/initialize-ring.ts';
 import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
@@ -6,7 +6,7 @@ import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
 import { loginsOf } from '../../../operator/cluster/target.ts';
 import { runner, systemClock } from '../../../operator/this-process.ts';
 
-/** @param file describes the ring, whose supervisor answers already. */
+/** @param file the cluster description. Its supervisor must be running. */
 export async function bringUp(file: string, onProgress: InitializeParts['onProgress']): Promise<void> {
   const target = ringFileTarget(file, { contact: undefined });
   const { plan, contact } = target;

@@ -1,4 +1,4 @@
-/** A test ring's nodes, configured by what configures those of servers: only smaller, and quicker to start. */
+/** Configures test cluster nodes with the production renderer, using a small sizing that starts quickly. */
 
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -21,12 +21,12 @@ const JMX_PORT = 7199;
 
 export interface ConfigureOptions {
   readonly description: RingDescription;
-  /** Of the node: its configuration and its data are made in it. */
+  /** The directory for the node's configuration and data. */
   readonly folder: string;
   readonly jarsFolder: string;
 }
 
-/** The node's volume, as the node's own program knows it on a server. */
+/** Returns the node's volume settings, as `cassandra-node` has them on AWS. */
 export function volumeOf(
   { name, dataCentre, rack }: RingNode,
   { description, folder }: Pick<ConfigureOptions, 'description' | 'folder'>,
@@ -42,8 +42,8 @@ export function volumeOf(
 }
 
 /**
- * @returns the file of arguments with which java starts the node.
- * @throws StartRefused, as on a server, while its volume has no rows and nobody said how it joins.
+ * @returns the path of the node's Java argument file.
+ * @throws StartRefused, as on AWS, if the volume is empty and no join mode is set.
  */
 export async function configureNode(
   node: RingNode,
@@ -67,7 +67,7 @@ export async function configureNode(
       management: Number(new URL(node.managementUrl).port),
       jmx: JMX_PORT,
     },
-    // On a server the machine itself asks; here it is asked from outside of the node's network as well.
+    // On AWS only the local host uses this port. Tests connect from outside the node's network namespace.
     managementAddress: '0.0.0.0',
     tokens: { given: [initialToken(everyRegion(description), name)] },
     sizing: SMALL_SIZING,

@@ -1,4 +1,4 @@
-/** A node's daily repair of what was decided, by the program that servers run, under a clock that does not wait for its part of the day. */
+/** Runs a node's daily Paxos repair now, using the production scheduler with a fast-forwarded clock. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ const HOUR_MS = 3_600_000;
 const REPAIRED_MS_MAX = 120_000;
 const POLL_MS = 100;
 
-/** Resolves when the node has noted it. @throws Error when it has not after two minutes. */
+/** Resolves when the repair is recorded. @throws Error after two minutes. */
 export async function dailyRepairBy({ name, address, managementUrl: url }: RingNode): Promise<void> {
   const dataFolder = await mkdtemp(join(tmpdir(), 'picl-idp-repair-'));
   const management = createManagementClient({ url, timeoutMs: REPAIRED_MS_MAX });
@@ -23,7 +23,8 @@ export async function dailyRepairBy({ name, address, managementUrl: url }: RingN
   const deadline = Date.now() + REPAIRED_MS_MAX;
   try {
     while ((await readRecords(dataFolder))?.decisions === undefined) {
-      if (Date.now() > deadline) throw new Error(`${name} has not repaired its decisions in ${REPAIRED_MS_MAX} ms`);
+      if (Date.now() > deadline)
+        throw new Error(`${name} did not finish its Paxos repair within ${REPAIRED_MS_MAX} ms`);
       now += HOUR_MS;
       await Promise.all([keep(), wait(POLL_MS)]);
     }

@@ -1,4 +1,4 @@
-/** Reads and controls a ring node through its management beans, as an operator would with `nodetool`. */
+/** Inspects and controls test cluster nodes over JMX, as `nodetool` does. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import * as z from 'zod';
@@ -15,14 +15,14 @@ import type { RingNode } from './plan.ts';
 const STORAGE_SERVICE = 'org.apache.cassandra.db:type=StorageService';
 const STORAGE_PROXY = 'org.apache.cassandra.db:type=StorageProxy';
 const HINTS_SERVICE = 'org.apache.cassandra.hints:type=HintsService';
-/** A compaction, a snapshot or a node that leaves, on a busy machine. */
+/** Long enough for a compaction, snapshot or decommission on a loaded host. */
 const TIMEOUT_MS = 300_000;
-/** A paused node must not hold up readers of the other nodes' state. */
+/** Short, so that a paused node does not delay polling the others. */
 const STATE_MS_MAX = 2000;
 const NOTICED_MS_MAX = 180_000;
 const POLL_MS = 250;
 
-/** Asks one node, by a client that is closed after. @throws ManagementError while the node does not answer. */
+/** Sends JMX requests to one node on a temporary client. @throws ManagementError if the node does not respond. */
 async function askNode<const Questions extends readonly Question<unknown>[]>(
   { managementUrl }: RingNode,
   questions: Questions,
@@ -40,20 +40,20 @@ function calls(operation: string, parameters: readonly unknown[] = []): Question
   return executes(STORAGE_SERVICE, { operation, parameters }, z.unknown());
 }
 
-/** What a node says of itself and of the others. @throws ManagementError when it does not answer soon. */
+/** Reads a node's mode and its view of the cluster. @throws ManagementError on timeout. */
 export async function stateOf(node: RingNode) {
   const state = reads(STORAGE_SERVICE, {
     OperationMode: z.string(),
     NativeTransportRunning: z.boolean(),
     LiveNodes: z.array(z.string()),
-    /** Members by their addresses: of a node that is alive, others may learn only later that it has joined. */
+    /** Cluster members by address. Peers can see a node as live before they learn that it has joined. */
     EndpointToHostId: z.record(z.string(), z.string()),
   });
   const [answer] = await askNode(node, [state], { timeoutMs: STATE_MS_MAX });
   return answer;
 }
 
-/** Addresses of the nodes that a node takes for dead. */
+/** Returns the addresses of the peers that a node sees as down. */
 export async function unreachableFor(node: RingNode): Promise<readonly string[]> {
   const [{ UnreachableNodes }] = await askNode(node, [
     reads(STORAGE_SERVICE, { UnreachableNodes: z.array(z.string()) }),
@@ -61,24 +61,24 @@ export async function unreachableFor(node: RingNode): Promise<readonly string[]>
   return UnreachableNodes;
 }
 
-/** Waits until each of some nodes takes each of others for dead. @throws Error when they do not notice for minutes */
+/** Waits until every node in `by` sees all the given nodes as down. @throws Error on timeout. */
 export async function untilUnreachable(of: readonly RingNode[], { by }: { by: readonly RingNode[] }): Promise<void> {
   const deadline = Date.now() + NOTICED_MS_MAX;
   for (;;) {
     const views = await Promise.all(by.map(unreachableFor));
     if (views.every((view) => of.every(({ address }) => view.includes(address)))) return;
-    if (Date.now() > deadline) throw new Error(`ring nodes are not missed within ${NOTICED_MS_MAX} ms`);
+    if (Date.now() > deadline) throw new Error(`the nodes were not marked down within ${NOTICED_MS_MAX} ms`);
     await wait(POLL_MS);
   }
 }
 
-/** For how many nodes a node holds hints. */
+/** Counts the peers for which a node has pending hints. */
 export async function hintsHeldBy(node: RingNode): Promise<number> {
   const [{ PendingHints }] = await askNode(node, [reads(HINTS_SERVICE, { PendingHints: z.array(z.unknown()) })]);
   return PendingHints.length;
 }
 
-/** Deletes a node's hints, and stops it from storing new ones for nodes that are away. */
+/** Disables hinted handoff on a node and deletes its hints. */
 export async function forgetHints(node: RingNode): Promise<void> {
   await askNode(node, [
     writes(STORAGE_PROXY, 'HintedHandoffEnabled', false),
@@ -90,14 +90,14 @@ export async function keepHints(node: RingNode): Promise<void> {
   await askNode(node, [writes(STORAGE_PROXY, 'HintedHandoffEnabled', true)]);
 }
 
-/** For how long after another node has gone a node stores hints for it, in ms. It counts the writes that come later. */
+/** Sets a node's hint window, in ms. Writes for a peer that has been down longer are only counted. */
 export async function setHintWindow(node: RingNode, ms: number): Promise<void> {
   await askNode(node, [writes(STORAGE_PROXY, 'MaxHintWindow', ms)]);
 }
 
 /**
- * The node takes its disk for full, and tells the others within half a minute; `isFull` false: not any more. Nothing is measured without thresholds,
- * so that it keeps some: it would never say that there is room again.
+ * Trips or resets the disk usage guardrail; peers learn of it within 30 seconds. A reset sets high thresholds, because
+ * without thresholds the node would stop measuring and never clear the state.
  */
 export async function takeDiskForFull(node: RingNode, isFull: boolean): Promise<void> {
   const guardrails = 'org.apache.cassandra.db:type=Guardrails';
@@ -111,7 +111,7 @@ export async function takeDiskForFull(node: RingNode, isFull: boolean): Promise<
   ]);
 }
 
-/** Takes the node out of gossip and away from clients while it runs on: faster than to stop and start it. */
+/** Disables gossip and CQL on a node, which simulates an outage faster than a restart. */
 export async function standAside(node: RingNode): Promise<void> {
   await askNode(node, [calls('stopNativeTransport()'), calls('stopGossiping()')]);
 }
@@ -121,26 +121,26 @@ export async function comeBack(node: RingNode): Promise<void> {
   await askNode(node, [calls('startGossiping()'), calls('startNativeTransport()')]);
 }
 
-/** The node leaves the ring for good: it leaves no rows to others, and says so to them for a while. It still runs then. */
+/** Permanently removes the node from the cluster. Its process keeps running. */
 export async function decommission(node: RingNode): Promise<void> {
   await askNode(node, [calls('decommission(boolean)', [true])]);
 }
 
-/** Writes a keyspace to disk and rewrites its files as few: tombstones past their grace are gone after it. */
+/** Flushes a keyspace and runs a major compaction, which purges tombstones older than `gc_grace_seconds`. */
 export async function compact(node: RingNode, keyspace: string): Promise<void> {
   await askNode(node, [calls('forceKeyspaceFlush(java.lang.String,[Ljava.lang.String;)', [keyspace, []])]);
   const compaction = 'forceKeyspaceCompaction(boolean,java.lang.String,[Ljava.lang.String;)';
   await askNode(node, [calls(compaction, [false, keyspace, []])]);
 }
 
-/** Writes keyspaces to a node's disk and keeps what is there as it is, in folders `snapshots/NAME` beside the tables. */
+/** Flushes keyspaces and snapshots them into `snapshots/NAME` under each table's directory. */
 export async function takeSnapshot(node: RingNode, name: string, keyspaces: readonly string[]): Promise<void> {
   await askNode(node, [
     calls('takeSnapshot(java.lang.String,java.util.Map,[Ljava.lang.String;)', [name, {}, keyspaces]),
   ]);
 }
 
-/** Which of some accounts a node has in its own files, whatever others would answer for it. */
+/** Returns which of the given accounts are in a node's own SSTables. */
 export async function accountsOn(node: RingNode, emails: readonly string[]): Promise<readonly string[]> {
   await askNode(node, [calls('forceKeyspaceFlush(java.lang.String,[Ljava.lang.String;)', ['picl_claims', []])]);
   const table = 'org.apache.cassandra.db:type=Tables,keyspace=picl_claims,table=accounts';
@@ -153,14 +153,17 @@ export async function accountsOn(node: RingNode, emails: readonly string[]): Pro
   return found;
 }
 
-/** Cassandra's own schedule of repairs, which a test ring begins without. @param every such as `60s`; undefined ends it. */
+/**
+ * Configures Cassandra's auto repair, which is initially off in a test cluster. @param every for example `60s`;
+ * undefined disables it.
+ */
 export async function scheduleRepairs(node: RingNode, every: string | undefined): Promise<void> {
   const call = (operation: string, value: unknown) =>
     executes('org.apache.cassandra.db:type=AutoRepairService', { operation, parameters: ['full', value] }, z.unknown());
   await askNode(node, [call('setRepairMinInterval', every ?? '3d'), call('setAutoRepairEnabled', every !== undefined)]);
 }
 
-/** Whether a node finishes, every few minutes and by itself, decisions of which it has seen no commit. */
+/** Toggles Cassandra's automatic Paxos repair, which completes uncommitted LWTs every few minutes. */
 export async function setOwnPaxosRepairs(node: RingNode, isOn: boolean): Promise<void> {
   await askNode(node, [writes(STORAGE_SERVICE, 'PaxosAutoRepairsEnabled', isOn)]);
 }

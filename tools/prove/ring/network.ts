@@ -1,20 +1,23 @@
-/** A ring's network: a name space for each node, as if it were a machine of its own, and a hub that joins them and can cut regions apart. */
+/**
+ * The test cluster's network: one namespace per node, and a hub namespace that routes between them and can partition
+ * regions.
+ */
 
 import { execFileSync } from 'node:child_process';
 import { meetingAddresses, networkOf, type RingNode, type RingRegion } from './plan.ts';
 
 export interface RingNetwork {
-  /** What a program is started with to run on a node's own network. */
+  /** Returns the command prefix that runs a program in a node's namespace. */
   within(node: RingNode): readonly string[];
   /** Drops all packets between two regions, in both directions, without an error to either side. */
   cut(one: RingRegion, other: RingRegion): void;
   heal(one: RingRegion, other: RingRegion): void;
 }
 
-/** A machine that is busy may take its time, and what is not removed stays. */
+/** Generous, because a timeout on a loaded host would leak namespaces. */
 const IP_MS_MAX = 60_000;
 
-/** Runs `ip`. @throws Error with what it said. */
+/** Runs `ip`. @throws Error with its stderr. */
 function ip(...parameters: readonly string[]): string {
   return execFileSync('ip', parameters, { encoding: 'utf8', timeout: IP_MS_MAX, stdio: ['ignore', 'pipe', 'pipe'] });
 }
@@ -24,8 +27,8 @@ function nameOf(slot: number, part: string): string {
 }
 
 /**
- * Makes the network of a slot, which must not be there. The caller's own name space gets a link to the hub and routes to
- * every node, which no cut concerns.
+ * Creates a slot's network, which must not exist yet. The caller's namespace gets routes to every node that partitions
+ * do not affect.
  */
 export function makeNetwork(slot: number, regions: readonly RingRegion[]): RingNetwork {
   const hub = nameOf(slot, 'hub');
@@ -69,11 +72,11 @@ interface Join {
   readonly hubLink: string;
   readonly address: string;
   readonly link: string;
-  /** Parameters of `ip` that name the joined name space; empty for the caller's. */
+  /** The `ip` arguments that select the namespace to attach; empty for the caller's. */
   readonly namespace: readonly string[];
 }
 
-/** Each link has one address at either end and a route to the other end: no network is shared. */
+/** Configures a point-to-point link, with a /32 address and route at each end. */
 function joinToHub({ hub, hubAddress, hubLink, address, link, namespace }: Join): void {
   ip('-n', hub, 'address', 'add', `${hubAddress}/32`, 'dev', hubLink);
   ip('-n', hub, 'link', 'set', hubLink, 'up');
@@ -83,7 +86,7 @@ function joinToHub({ hub, hubAddress, hubLink, address, link, namespace }: Join)
   ip(...namespace, 'route', 'add', `${hubAddress}/32`, 'dev', link);
 }
 
-/** The name spaces that are there of a slot's network: one for each node, and the hub's. */
+/** Lists a slot's existing namespaces: one per node, plus the hub. */
 export function namespacesOf(slot: number): readonly string[] {
   const prefix = nameOf(slot, '');
   return ip('netns', 'list')
@@ -92,7 +95,7 @@ export function namespacesOf(slot: number): readonly string[] {
     .filter((name) => name.startsWith(prefix));
 }
 
-/** Kills what runs on a slot's network and removes it, whatever is left of it. Links and routes go with their name spaces. */
+/** Kills the processes in a slot's namespaces and deletes the namespaces, which also removes their links and routes. */
 export function removeNetwork(slot: number): void {
   for (const name of namespacesOf(slot)) {
     for (const pid of ip('netns', 'pids', name).split('\n').filter(Boolean)) kill(Number(pid));
@@ -104,6 +107,6 @@ function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
-    // It has ended since it was listed.
+    // The process has already exited.
   }
 }

@@ -1,13 +1,13 @@
-/** A night of AWS Backup on a test ring. */
+/** Simulates a nightly AWS Backup run on a test cluster. */
 
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
 import { backupSets } from '../../../operator/ring/restore/backup-sets.ts';
 import type { Ring } from './ring.ts';
 
 /**
- * Backs up the nodes that serve, each at a moment of its own.
- * @param between happens after the first one.
- * @returns the name by which `picl-idp ring restore` knows them.
+ * Backs up the serving nodes one after another.
+ * @param between runs after the first node's backup.
+ * @returns the backup name for `picl-idp ring restore`.
  */
 export async function backUp(ring: Ring, between?: () => Promise<unknown>): Promise<string> {
   for (const [index, node] of ring.nodes.entries()) {

@@ -1,4 +1,4 @@
-/** What a test ring is: its regions, its nodes and where they are reached. */
+/** The topology of a test cluster: its regions, nodes, addresses and tokens. */
 
 import { CQL_PORT, HEALTH_PORT, MANAGEMENT_PORT, STORAGE_PORT } from '../../../lib/ports.ts';
 
@@ -11,7 +11,7 @@ export interface RingNode {
   readonly cqlPort: number;
   readonly storagePort: number;
   readonly healthPort: number;
-  /** Where Jolokia answers. */
+  /** The Jolokia endpoint. */
   readonly managementUrl: string;
   readonly seed: boolean;
 }
@@ -22,42 +22,42 @@ export interface RingRegion {
   readonly holds: 'everything' | 'claims';
   readonly replicationFactor: number;
   readonly nodes: readonly RingNode[];
-  /** Where the dbwriters of a region that serves keep its journal. */
+  /** The journal location of a serving region. */
   readonly journal?: string;
 }
 
-/** What is in the file that `picl-idp cluster init --ring` reads. */
+/** The contents of the file that `picl-idp cluster init --ring` reads. */
 export interface RingDescription {
   readonly clusterName: string;
-  /** Which of the rings of this machine it is: its addresses and its network are named for it. */
+  /** The cluster's index on this host, which determines its addresses and namespace names. */
   readonly slot: number;
   /** The Unix socket of the process that starts and stops the nodes. */
   readonly supervisor: string;
-  /** Secrets lie in it as in Secrets Manager, for example `ring-role/dbwriter.json`. */
+  /** Holds secrets under their Secrets Manager names, for example `ring-role/dbwriter.json`. */
   readonly secretsFolder: string;
-  /** Each node has a folder of its name in it, with `data` and `conf`. */
+  /** Holds one directory per node, with `data` and `conf`. */
   readonly nodesFolder: string;
-  /** Each node that was backed up has a folder of its name in it. */
+  /** Holds one directory per backed-up node. */
   readonly backupsFolder: string;
   readonly accountsHost: string;
-  /** Those of the ring as it begins. */
+  /** The initial regions. */
   readonly regions: readonly RingRegion[];
-  /** A region more, which may come and go. */
+  /** An extra region that tests can add and remove. */
   readonly witness: RingRegion;
-  /** One more node for each rack of the first region: they have a network and secrets, and no part in the ring. */
+  /** One spare node per rack of the first region. Spares have a namespace and secrets, but are not cluster members. */
   readonly spares: readonly RingNode[];
 }
 
-/** Of the public URL of all services on a test ring. */
+/** The host in the public URL of all test services. */
 export const ACCOUNTS_HOST = 'accounts.example:9000';
 
-/** Rings on one machine at once, each with addresses of its own. */
+/** Maximum concurrent clusters per host. */
 export const SLOTS_MAX = 20;
 const SLOT_WIDTH = 10;
 
 type RegionPlace = Pick<RingRegion, 'name' | 'holds'> & { readonly zones: readonly string[] };
 
-/** The regions whose services use the ring. */
+/** The regions that run services. */
 const SERVING: readonly RegionPlace[] = [
   { name: 'us-east-1', holds: 'everything', zones: ['use1-az1', 'use1-az2', 'use1-az4'] },
   { name: 'us-west-2', holds: 'everything', zones: ['usw2-az1', 'usw2-az2', 'usw2-az3'] },
@@ -65,9 +65,9 @@ const SERVING: readonly RegionPlace[] = [
 const WITNESS: RegionPlace = { name: 'us-east-2', holds: 'claims', zones: ['use2-az1'] };
 
 /**
- * Addresses are of 198.18.0.0/15, which is set aside for tests of networks and belongs to nobody.
- * @param slot which of the rings of this machine; 0 has 198.18.1.1, 198.18.2.1 and so on.
- * @param nodesPerRegion of the regions that serve, from 1 to 3; the witness has one.
+ * Plans the nodes, with addresses from 198.18.0.0/15, the range reserved for network testing.
+ * @param slot the cluster's index on this host. Slot 0 uses 198.18.1.1, 198.18.2.1 and so on.
+ * @param nodesPerRegion 1 to 3 nodes per serving region. The witness always has one.
  */
 export function planRegions(
   slot: number,
@@ -96,9 +96,9 @@ function managementUrlOf(address: string): string {
 }
 
 interface RegionNumbers {
-  /** Third part of its addresses. */
+  /** The third octet of the region's addresses. */
   readonly network: number;
-  /** Nodes of the regions before this one. */
+  /** The number of nodes in earlier regions. */
   readonly before: number;
   readonly nodesPerRegion: number;
 }
@@ -129,7 +129,7 @@ export function seedsOf({ regions }: RingDescription): readonly RingNode[] {
   return regions.flatMap(({ nodes }) => nodes.filter(({ seed }) => seed));
 }
 
-/** With all nodes that may ever be members. */
+/** Returns all regions, including the witness and the spare nodes. */
 export function everyRegion({ regions, witness, spares }: RingDescription): readonly RingRegion[] {
   return [...regions, witness].map((region) => ({
     ...region,
@@ -137,12 +137,12 @@ export function everyRegion({ regions, witness, spares }: RingDescription): read
   }));
 }
 
-/** The network of a region, as routes name it. */
+/** Returns a region's CIDR block. */
 export function networkOf({ nodes }: RingRegion): string {
   return `${nodes[0]?.address.replace(/\d+$/, '0')}/24`;
 }
 
-/** Addresses of the link between a slot's hub and the ring's user. */
+/** Returns the addresses of the link between a slot's hub and the test process. */
 export function meetingAddresses(slot: number): { readonly hub: string; readonly user: string } {
   const network = `198.18.${slot * SLOT_WIDTH}`;
   return { hub: `${network}.254`, user: `${network}.1` };
@@ -153,15 +153,15 @@ const LEAST_TOKEN = -(2n ** 63n);
 /** Two nodes must not have the same token. */
 const SHIFT_OF_A_REGION = 1000n;
 
-/** The node's one token: evenly spaced within its region, a little aside from the other regions' tokens. */
+/** Returns the node's single token. Tokens are evenly spaced within a region, with a small offset per region. */
 export function initialToken(regions: readonly RingRegion[], name: string): string {
   for (const [index, { nodes, replicationFactor: racks }] of regions.entries()) {
     const place = nodes.findIndex((node) => node.name === name);
     if (place < 0) continue;
-    // A spare is across the ring from the other node of its rack.
+    // A spare's token is half the token range away from the other node in its rack.
     const offset = (RING_TOKENS / BigInt(racks)) * BigInt(place % racks) + (place < racks ? 0n : RING_TOKENS / 2n + 1n);
     const token = LEAST_TOKEN + (offset % RING_TOKENS) + SHIFT_OF_A_REGION * BigInt(index + 1);
     return String(token);
   }
-  throw new RangeError(`the ring has no node ${name}`);
+  throw new RangeError(`the cluster has no node ${name}`);
 }

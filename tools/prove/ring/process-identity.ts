@@ -1,10 +1,13 @@
-/** Identifies a process by id and start time, since ids are reused. Outside of Linux, where no ring runs, by its id alone. */
+/**
+ * Identifies a process by pid and start time, because pids are reused. Outside Linux, where test clusters do not run,
+ * it uses only the pid.
+ */
 
 import { readFileSync } from 'node:fs';
 
 export interface ProcessIdentity {
   readonly pid: number;
-  /** In ticks since the machine started. */
+  /** In clock ticks since boot. */
   readonly startedAt: string;
 }
 
@@ -17,7 +20,7 @@ export function identityOf(pid: number): ProcessIdentity {
   return { pid, startedAt };
 }
 
-/** A process that ended and was not waited for counts as gone. */
+/** A zombie process counts as exited. */
 export function isAlive({ pid, startedAt }: ProcessIdentity): boolean {
   return startTimeOf(pid) === startedAt;
 }
@@ -30,7 +33,7 @@ function startTimeOf(pid: number): string | undefined {
   } catch {
     return undefined;
   }
-  // The name of the program, in parentheses, may have any character in it.
+  // The command name in parentheses may contain any character.
   const [state, ...fields] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return state === 'Z' || state === 'X' ? undefined : fields[START_TIME_FIELD - 1];
 }

@@ -1,4 +1,4 @@
-/** The processes of a ring's nodes: started, killed, made to stand still, and ended, each by itself. */
+/** Starts, stops, kills and pauses the Cassandra processes of a test cluster. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -24,25 +24,25 @@ export interface NodeStatus {
   readonly pid: number | undefined;
 }
 
-/** Each step waits until it is done, but `start`, which ends when the process is there. */
+/** Each method waits for completion, except `start`, which resolves once the process is spawned. */
 export interface RingProcesses {
   /**
-   * Configures the node and starts it, unless it runs. As on a server, a node without rows waits until it is admitted: its machine is there, and
-   * Cassandra is not.
+   * Configures and starts the node, unless it is running. As on AWS, a node without data does not start until it is
+   * admitted.
    */
   start(node: RingNode): Promise<void>;
-  /** Lets a node without rows start, as `cassandra-node admit` does on a server, and starts it. */
+  /** Admits and starts a node without data, as `cassandra-node admit` does. */
   admit(node: RingNode, mode: JoinMode | undefined): Promise<Admission>;
-  /** Has a running node take up its newest secret, as State Manager does on servers. */
+  /** Reloads a running node's secret and certificates, as SSM State Manager does on AWS. */
   correct(node: RingNode): Promise<void>;
-  /** Stops the node as on a server, with its memory flushed to disk; a paused node is resumed first. */
+  /** Stops the node gracefully, flushing its memtables. A paused node is resumed so that it can exit. */
   stop(node: RingNode): Promise<void>;
   kill(node: RingNode): Promise<void>;
-  /** Kills it, and removes all that it had. */
+  /** Kills the node and deletes its files. */
   erase(node: RingNode): Promise<void>;
-  /** Copies its files as they are at one moment, as a snapshot of a volume has them. */
+  /** Takes a point-in-time copy of the node's files, like a volume snapshot. */
   backup(node: RingNode): Promise<void>;
-  /** Erases it, and gives it the files of a backup. */
+  /** Erases the node and restores its files from a backup. */
   restore(node: RingNode, backup: string): Promise<void>;
   hasRows(node: RingNode): Promise<boolean>;
   freeze(node: RingNode): void;
@@ -52,12 +52,12 @@ export interface RingProcesses {
 
 type RingProcessesOptions = Omit<ConfigureOptions, 'folder'> & {
   readonly network: RingNetwork;
-  /** Each node has a folder of its name in it. */
+  /** Holds one directory per node. */
   readonly runFolder: string;
 };
 
 const STOP_MS_MAX = 60_000;
-/** A node that streams its rows first, on a busy machine. */
+/** Long enough for a node to stream its data on a loaded host. */
 const MEMBER_MS_MAX = 1_800_000;
 
 export function createRingProcesses({ network, runFolder, ...configuration }: RingProcessesOptions): RingProcesses {
@@ -79,16 +79,16 @@ export function createRingProcesses({ network, runFolder, ...configuration }: Ri
   };
   const signal = (node: RingNode, frozen: boolean) => {
     const process = running.get(node.name);
-    if (process === undefined) throw new Error(`${node.name} does not run`);
+    if (process === undefined) throw new Error(`${node.name} is not running`);
     process.child.kill(frozen ? 'SIGSTOP' : 'SIGCONT');
     process.frozen = frozen;
   };
 
   const volumeFor = (node: RingNode) => volumeOf(node, { ...configuration, folder: folderOf(node) });
-  /** On a server, the program beside Cassandra does it. */
+  /** Records that the node has joined. On AWS, the node's sidecar process does this. */
   const forgetOnceMember = async (node: RingNode) => {
     const stillWorthIt = () => {
-      if (!running.has(node.name)) throw new Error(`${node.name} ended`);
+      if (!running.has(node.name)) throw new Error(`${node.name} exited`);
     };
     await waitUntilServing(node, { msMax: MEMBER_MS_MAX, stillWorthIt });
     await noteMember(volumeFor(node).RING_NODE_DATA_FOLDER);
@@ -103,9 +103,9 @@ export function createRingProcesses({ network, runFolder, ...configuration }: Ri
     });
     if (argumentsFile === undefined) return;
     const log = openSync(join(folder, 'log'), 'a');
-    // A supervisor that is killed takes its nodes along.
+    // `--pdeathsig` kills the node if the supervisor is killed.
     const [command = '', ...before] = [...network.within(node), 'setpriv', '--pdeathsig', 'KILL', 'java'];
-    // Java unpacks libraries, and leaves them behind when it is killed.
+    // Java unpacks libraries into its temp directory, and leaves them there when it is killed.
     const child = spawn(command, [...before, `-Djava.io.tmpdir=${folder}`, `@${argumentsFile}`], {
       cwd: folder,
       stdio: ['ignore', log, log],
@@ -113,7 +113,7 @@ export function createRingProcesses({ network, runFolder, ...configuration }: Ri
     running.set(node.name, { child, frozen: false });
     child.once('exit', () => running.delete(node.name));
     await once(child, 'spawn');
-    // A node that ends before says how it joins at its next start as well.
+    // If the node exits before it has joined, it keeps its join mode for the next start.
     forgetOnceMember(node).catch(() => undefined);
   };
 

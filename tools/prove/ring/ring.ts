@@ -1,4 +1,4 @@
-/** The ring as tests, proofs and benches use it: where it is, how services reach it, and what can happen to it. */
+/** The handle to a local Cassandra cluster for tests and benchmarks, with connection settings and fault injection. */
 
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -18,54 +18,54 @@ export interface Ring {
   /** For `picl-idp cluster init --ring`. */
   readonly file: string;
   readonly description: RingDescription;
-  /** Of the regions that serve, in their order. */
+  /** The nodes of the serving regions, in region order. */
   readonly nodes: readonly RingNode[];
   readonly witness: RingNode;
-  /** How a service of a region reaches the ring as one of its roles. */
+  /** Returns the store settings for a role in a region. */
   settings(region: string, role: RingRole): Extract<StoreSettings, { STORE: 'cassandra' }>;
-  /** The same, in the form of a box's options. */
+  /** Returns the same settings as options for a box. */
   access(region: string): RingAccess;
   status(): Promise<RingStatus>;
-  /** No packet passes between two regions any more; each still reaches the others, and this process reaches all. */
+  /** Partitions two regions from each other. Both still reach the third, and this process reaches all nodes. */
   cut(one: string, other: string): Promise<void>;
   heal(one: string, other: string): Promise<void>;
-  /** Ends a node with SIGKILL. */
+  /** Sends SIGKILL to a node. */
   kill(node: RingNode): Promise<void>;
-  /** Starts a node that has no rows, as one that joins so, and does not wait for it. */
+  /** Starts an empty node with the given join mode, without waiting for it. */
   admit(node: RingNode, mode: JoinMode): Promise<void>;
-  /** Ends a node, and removes all that it had, as when its volume is lost. */
+  /** Kills a node and deletes its files, to simulate a lost volume. */
   erase(node: RingNode): Promise<void>;
   /** Takes a backup of a running node. */
   backup(node: RingNode): Promise<void>;
-  /** Makes a node stand still: its connections stay open and nothing answers. */
+  /** Pauses a node with SIGSTOP. Its connections stay open but it does not respond. */
   freeze(node: RingNode): Promise<void>;
   thaw(node: RingNode): Promise<void>;
-  /** Has a running node take up its newest secret. */
+  /** Reloads a running node's secret and certificates. */
   correct(node: RingNode): Promise<void>;
-  /** Ends a node as on a server. */
+  /** Stops a node gracefully. */
   stop(node: RingNode): Promise<void>;
   /** Starts a node, and does not wait for it. */
   raise(node: RingNode): Promise<void>;
   /** Starts a node, and waits until it serves. */
   start(node: RingNode): Promise<void>;
-  /** Waits until each of these nodes sees each of them. @param nodes of the regions that serve, unless others are named. */
+  /** Waits until the nodes all see each other as up. @param nodes defaults to the nodes of the serving regions. */
   together(nodes?: readonly RingNode[]): Promise<void>;
-  /** Has a third region with one node join the ring and have claims and logins, until the ring is given back. */
+  /** Adds a single-node third region that replicates claims and roles, until the cluster is released. */
   addWitness(): Promise<void>;
-  /** Where a node's data, configuration and log are. */
+  /** Returns the directory with a node's data, configuration and log. */
   folderOf(node: RingNode): string;
-  /** Gives the ring to the next user who waits for it, after repairing what was left broken. */
+  /** Releases the cluster. The supervisor undoes any injected faults before the next user gets it. */
   close(): Promise<void>;
-  /** Ends the ring, and waits until nothing is left of it: for rings that this process started for itself. */
+  /** Destroys the cluster and waits for the cleanup. Use it only on a cluster that this process started for itself. */
   end(): Promise<void>;
 }
 
 const POLL_MS = 50;
 const TOGETHER_MS_MAX = 180_000;
-/** After an hour of load there is much to read before a node serves, and the load goes on beside it. */
+/** After an hour of load, a starting node has much to replay, and competes with the continuing load. */
 const SERVING_MS_MAX = 600_000;
 
-/** Waits for a turn with a ring that is ready. */
+/** Waits for exclusive use of a running cluster. */
 export async function openRing(runFolder: string): Promise<Ring> {
   const files = runFiles(runFolder);
   const description: RingDescription = JSON.parse(await readFile(files.ring, 'utf8'));
@@ -99,7 +99,7 @@ export async function openRing(runFolder: string): Promise<Ring> {
     },
     status: async () => {
       const status = await supervisor.status();
-      if (status === undefined) throw new Error('the ring is gone');
+      if (status === undefined) throw new Error('the test cluster is no longer running');
       return status;
     },
     cut: (one, other) => supervisor.post(`/links/${one}/${other}/cut`),
@@ -116,7 +116,7 @@ export async function openRing(runFolder: string): Promise<Ring> {
     start: async (node) => {
       await act(node, 'start');
       const { state } = (await supervisor.status())?.nodes.find(({ name }) => name === node.name) ?? {};
-      if (state === 'stopped') throw new Error(`${node.name} does not start: without rows, it waits to be admitted`);
+      if (state === 'stopped') throw new Error(`${node.name} did not start: it has no data and must be admitted first`);
       await waitUntilServing(node, { msMax: SERVING_MS_MAX });
     },
     together: (those = nodes) => waitUntilTogether(those, { msMax: TOGETHER_MS_MAX }),

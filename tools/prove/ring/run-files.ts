@@ -1,32 +1,32 @@
-/** What a ring's user and its supervisor exchange: files in the run's folder, and HTTP answers. */
+/** The files and HTTP responses through which tests communicate with a cluster's supervisor. */
 
 import { join } from 'node:path';
 import type { ProcessIdentity } from './process-identity.ts';
 import type { NodeStatus } from './ring-processes.ts';
 
-/** What a supervisor is asked to make. */
+/** The cluster that a supervisor should create. */
 export interface RingRequest {
-  /** When this process is gone, so is the ring. */
+  /** The cluster is destroyed when this process exits. */
   readonly owner: ProcessIdentity;
-  /** Of the regions that serve. */
+  /** Nodes per serving region. */
   readonly nodesPerRegion: number;
-  /** `bare`: no node is started, for somebody else to do so. */
+  /** With `bare`, the caller starts the nodes. */
   readonly begins: 'ready' | 'bare';
 }
 
 export interface RingStatus {
   readonly phase: 'starting' | 'ready' | 'failed';
-  /** Lines that say how the start goes on. */
+  /** Startup progress messages. */
   readonly progress: readonly string[];
   readonly nodes: readonly NodeStatus[];
-  /** Pairs of regions that are cut apart. */
+  /** Pairs of regions that are partitioned from each other. */
   readonly cuts: readonly (readonly [string, string])[];
 }
 
 export function runFiles(folder: string) {
   return {
     request: join(folder, 'request.json'),
-    /** What `picl-idp cluster init --ring` reads. */
+    /** The input of `picl-idp cluster init --ring`. */
     ring: join(folder, 'ring.json'),
     pid: join(folder, 'supervisor.pid'),
     socket: join(folder, 'supervisor.sock'),

@@ -1,4 +1,4 @@
-/** Changing the schema of a test ring, as its operator. */
+/** Changes the schema of a test cluster, using the operator role. */
 
 import { ringLoginSchema } from '../../../app/operator/cluster/logins.ts';
 import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
@@ -8,7 +8,10 @@ import { secretFile } from '../../../operator/keys/file-store.ts';
 import { systemClock } from '../../../operator/this-process.ts';
 import type { RingDescription } from './plan.ts';
 
-/** Makes each change when every node has the one before. @param regions whose nodes must have them, unless it is those that serve. */
+/**
+ * Runs DDL statements, waiting for schema agreement after each. @param regions the regions that must agree; by default
+ * the serving ones.
+ */
 export async function changeSchema(
   description: RingDescription,
   changes: readonly string[],
@@ -16,7 +19,7 @@ export async function changeSchema(
 ): Promise<void> {
   const nodes = regions.flatMap((region) => region.nodes.map(({ address }) => address));
   const [first] = description.regions.flatMap((region) => region.nodes);
-  if (first === undefined) throw new RangeError('a ring needs a node');
+  if (first === undefined) throw new RangeError('the cluster has no nodes');
   const session = await openRingSession(
     { host: first.address, port: first.cqlPort, certificateName: undefined },
     await readJsonSecret(`file:${secretFile(description.secretsFolder, 'ring-role/operator')}`, ringLoginSchema),

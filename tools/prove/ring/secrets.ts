@@ -1,4 +1,4 @@
-/** The secrets of a test ring, made by what makes an environment's, in files in place of Secrets Manager. */
+/** Generates a test cluster's secrets with the production code, and stores them in files instead of Secrets Manager. */
 
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -7,7 +7,7 @@ import { fillSecrets, makeValue } from '../../../operator/keys/fill.ts';
 import { RING_OF_FILE, secretsOfRing } from '../../../operator/keys/target.ts';
 import { everyRegion, type RingDescription } from './plan.ts';
 
-/** Makes every secret that is not there yet. */
+/** Creates all missing secrets. */
 export async function makeRingSecrets(description: RingDescription): Promise<void> {
   const { secretsFolder: folder } = description;
   const secrets = secretsOfRing(everyRegion(description).flatMap(({ nodes }) => nodes));
@@ -17,7 +17,7 @@ export async function makeRingSecrets(description: RingDescription): Promise<voi
   await fillSecrets(secrets, parts);
 }
 
-/** As `picl-idp keys renew` does it, which leaves certificates of the last two hours alone. */
+/** Renews all node certificates. `picl-idp keys renew` would skip those issued in the last two hours. */
 export async function renewCertificates({ regions, secretsFolder }: RingDescription): Promise<void> {
   const secrets = secretsOfRing(regions.flatMap(({ nodes }) => nodes));
   const parts = { store: openFileStore(secretsFolder), environment: RING_OF_FILE, now: Date.now, secrets };

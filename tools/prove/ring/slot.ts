@@ -1,6 +1,6 @@
 /**
- * Network addresses and folders for several rings on one machine. A process holds its slot while it lives; what a crashed process left in a slot is
- * removed.
+ * Allocates slots (address range and namespaces), so that several test clusters can share a host. A slot is locked
+ * while its process runs, and cleaned up after a crash.
  */
 
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,18 +10,18 @@ import { removeNetwork } from './network.ts';
 import { SLOTS_MAX } from './plan.ts';
 
 const FOLDER = '/run/picl-idp-rings';
-/** Of the folders that a slot's note may name, and that are removed with it. */
+/** Cleanup deletes a slot's run directory only if its name has this prefix. */
 export const RUN_FOLDER_PREFIX = 'picl-idp-ring-';
 
 interface Slot {
   readonly number: number;
-  /** Removes network and folder, and lets the slot go. */
+  /** Removes the network and run directory, and unlocks the slot. */
   release(): void;
 }
 
 /**
- * Takes the first free slot, and removes whatever rings left here whose processes are gone.
- * @throws Error when every slot is taken, with why the last one could not be had.
+ * Takes the first free slot, and cleans up all abandoned slots.
+ * @throws Error if all slots are taken, with the last lock error as its cause.
  */
 export function takeSlot(runFolder: string): Slot {
   mkdirSync(FOLDER, { recursive: true });
@@ -46,7 +46,7 @@ export function takeSlot(runFolder: string): Slot {
     };
     taken = { number, release };
   }
-  if (taken === undefined) throw new Error(`all ${SLOTS_MAX} places for rings are taken`, { cause: refusal });
+  if (taken === undefined) throw new Error(`all ${SLOTS_MAX} test cluster slots are in use`, { cause: refusal });
   return taken;
 }
 
@@ -54,7 +54,7 @@ function noteOf(number: number): string {
   return join(FOLDER, String(number));
 }
 
-/** The system lets the lock go when its process ends, however it ends. */
+/** The OS releases the lock when the process exits, even on a crash. */
 function lockOf(number: number): (() => void) | Error {
   try {
     return lockForWriting(noteOf(number));

@@ -1,4 +1,4 @@
-/** Waits for states of a ring's nodes, as they report them. */
+/** Polls test cluster nodes until they reach a given state. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ManagementError } from '../../../app/cassandra-node/management/client.ts';
@@ -7,7 +7,7 @@ import type { RingNode } from './plan.ts';
 
 const POLL_MS = 250;
 
-/** What a node says of itself and of the others; nothing while it does not answer. */
+/** Reads a node's state, or returns undefined if it does not respond. */
 async function standingOf(node: RingNode) {
   try {
     return await stateOf(node);
@@ -19,11 +19,11 @@ async function standingOf(node: RingNode) {
 
 interface WaitOptions {
   readonly msMax: number;
-  /** Called before each poll; an error that it throws ends the wait. */
+  /** Called between polls. Throw from it to abort the wait. */
   readonly stillWorthIt?: () => void;
 }
 
-/** Waits until a node serves clients. @throws Error that says how it stands instead. */
+/** Waits until a node serves clients. @throws Error with the node's mode on timeout. */
 export async function waitUntilServing(node: RingNode, { msMax, stillWorthIt }: WaitOptions): Promise<void> {
   const deadline = Date.now() + msMax;
   for (;;) {
@@ -31,16 +31,16 @@ export async function waitUntilServing(node: RingNode, { msMax, stillWorthIt }: 
     if (standing?.OperationMode === 'NORMAL' && standing.NativeTransportRunning) return;
     stillWorthIt?.();
     if (Date.now() > deadline) {
-      throw new Error(`${node.name} must serve within ${msMax} ms, got ${standing?.OperationMode ?? 'no answer'}`);
+      throw new Error(`${node.name} must serve within ${msMax} ms, got ${standing?.OperationMode ?? 'no response'}`);
     }
     await sleep(POLL_MS);
   }
 }
 
 /**
- * Waits until each of the nodes sees each of them alive and a member: a node takes no schema that names a data centre before it knows a
- * member there.
- * @throws Error that says who does not see whom.
+ * Waits until the nodes all see each other as live members. Membership matters, because a node rejects a schema that
+ * names a data center in which it knows no member.
+ * @throws Error that lists the missing peers of each node.
  */
 export async function waitUntilTogether(
   nodes: readonly RingNode[],
@@ -52,15 +52,15 @@ export async function waitUntilTogether(
     const found = faults.filter((fault) => fault !== undefined);
     if (found.length === 0) return;
     stillWorthIt?.();
-    if (Date.now() > deadline) throw new Error(`the ring is not whole after ${msMax} ms: ${found.join('; ')}`);
+    if (Date.now() > deadline) throw new Error(`not all nodes are up after ${msMax} ms: ${found.join('; ')}`);
     await sleep(POLL_MS);
   }
 }
 
 async function unseenBy(node: RingNode, nodes: readonly RingNode[]): Promise<string | undefined> {
   const standing = await standingOf(node);
-  if (standing === undefined) return `${node.name} does not answer`;
-  if (!standing.NativeTransportRunning) return `${node.name} does not serve`;
+  if (standing === undefined) return `${node.name} does not respond`;
+  if (!standing.NativeTransportRunning) return `${node.name} is not serving CQL`;
   const { LiveNodes: alive, EndpointToHostId: members } = standing;
   const unseen = nodes.filter(({ address }) => !alive.includes(address) || !Object.hasOwn(members, address));
   if (unseen.length === 0) return undefined;

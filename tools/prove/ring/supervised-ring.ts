@@ -1,4 +1,4 @@
-/** A ring in its supervisor's process: started, disturbed on request, and repaired. */
+/** The supervisor's side of a test cluster: startup, fault injection and recovery. */
 
 import { join } from 'node:path';
 import type { Admission } from '../../../app/cassandra-node/configuration/admit.ts';
@@ -16,25 +16,28 @@ import { addReplicas, removeReplicas } from './witness.ts';
 
 const NODE_ACTIONS = ['start', 'correct', 'stop', 'kill', 'freeze', 'thaw', 'erase', 'backup'] as const;
 
-/** A machine that is busy with other tests needs minutes. */
+/** Startup takes minutes on a host that is running other tests. */
 const START_MS_MAX = 600_000;
 
 export interface SupervisedRing {
   readonly description: RingDescription;
-  /** Starts every node but the witness, and gives the ring its roles and keyspaces, as its file describes it. */
+  /** Starts the serving nodes, and creates the roles and keyspaces. */
   bringUp(): Promise<void>;
   /** @throws RangeError when there is no such node or action. */
   act(nodeName: string, action: string): Promise<void>;
-  /** Lets a node without rows join; with no mode, only says whether it waits. @throws RangeError when there is no such node or way to join. */
+  /**
+   * Admits an empty node. With an empty mode, only reports whether the node is waiting. @throws RangeError for an
+   * unknown node or mode.
+   */
   admit(nodeName: string, mode: string): Promise<Admission>;
-  /** Ends a node, and gives it the files of one of its backups. */
+  /** Kills a node and restores its files from a backup. */
   restore(nodeName: string, backup: string): Promise<void>;
-  /** @throws RangeError when there is no such region, or they are cut already. */
+  /** @throws RangeError if a region is unknown, or the two are already partitioned. */
   cut(one: string, other: string): void;
   heal(one: string, other: string): void;
-  /** Starts the witness, and gives it its replicas; does nothing when it is there. */
+  /** Starts the witness and adds its replicas. Idempotent. */
   addWitness(): Promise<void>;
-  /** Heals every cut, starts every node that served and does not, fills those without rows, and has the witness leave, with nothing left of it. */
+  /** Resets the cluster: heals partitions, restarts stopped nodes, replaces erased ones, and removes the witness. */
   mend(): Promise<void>;
   nodes(): readonly NodeStatus[];
   cuts(): readonly (readonly [string, string])[];
@@ -47,7 +50,7 @@ interface SupervisedRingOptions {
   readonly tell: (line: string) => void;
 }
 
-/** Makes network and secrets, and starts nothing yet. */
+/** Creates the network and secrets, without starting any node. */
 export async function superviseRing({
   slot,
   runFolder,
@@ -67,7 +70,7 @@ export async function superviseRing({
   const seconds = stopwatch();
   const nodeOf = (wanted: string) => {
     const node = all.find(({ name }) => name === wanted);
-    if (node === undefined) throw new RangeError(`node must be one of the ring, got ${wanted}`);
+    if (node === undefined) throw new RangeError(`node must be in the cluster, got ${wanted}`);
     return node;
   };
   return {
@@ -89,7 +92,7 @@ export async function superviseRing({
     admit: (nodeName, mode) => {
       const known = JOIN_MODES.find((one) => one === mode);
       if (known === undefined && mode !== '')
-        throw new RangeError(`a node joins as one of ${JOIN_MODES.join(', ')}, got ${mode}`);
+        throw new RangeError(`join mode must be one of ${JOIN_MODES.join(', ')}, got ${mode}`);
       return processes.admit(nodeOf(nodeName), known);
     },
     restore: (nodeName, backup) => processes.restore(nodeOf(nodeName), backup),
@@ -97,7 +100,7 @@ export async function superviseRing({
     addWitness: witness.add,
     mend: async () => {
       const have = await Promise.all(serving.map(processes.hasRows));
-      // A ring that nobody has begun.
+      // The cluster was never started.
       if (!have.includes(true)) return;
       for (const [one, other] of links.cuts()) links.heal(one, other);
       for (const node of all) if (processes.status(node).state === 'frozen') processes.thaw(node);
@@ -151,7 +154,7 @@ interface StartOptions {
   readonly tell: (line: string) => void;
 }
 
-/** Has nodes whose rows a user removed, and did not bring back, stream them from the others. */
+/** Replaces the nodes that a test left erased, streaming their data from the other nodes. */
 async function fillErased(nodes: readonly RingNode[], parts: StartOptions): Promise<void> {
   const have = await Promise.all(nodes.map((node) => parts.processes.hasRows(node)));
   const erased = nodes.filter((_, index) => !have[index]);
@@ -164,13 +167,13 @@ async function fillErased(nodes: readonly RingNode[], parts: StartOptions): Prom
   }
 }
 
-/** Starts those that do not run, and waits until all are together. A node that ends meanwhile ends the wait. */
+/** Starts the stopped nodes and waits until all see each other. Fails if a node exits during startup. */
 async function startTogether(nodes: readonly RingNode[], { processes, tell }: StartOptions): Promise<void> {
   const seconds = stopwatch();
   const limits = (node: RingNode) => ({
     msMax: START_MS_MAX,
     stillWorthIt: () => {
-      if (processes.status(node).state === 'stopped') throw new Error(`${node.name} ended`);
+      if (processes.status(node).state === 'stopped') throw new Error(`${node.name} exited`);
     },
   });
   await Promise.all(
@@ -178,7 +181,7 @@ async function startTogether(nodes: readonly RingNode[], { processes, tell }: St
       const wasStopped = processes.status(node).state === 'stopped';
       await processes.start(node);
       await waitUntilServing(node, limits(node));
-      if (wasStopped) tell(`${node.name} in ${node.dataCentre} serves after ${seconds()}`);
+      if (wasStopped) tell(`${node.name} in ${node.dataCentre} is serving after ${seconds()}`);
     }),
   );
   await waitUntilTogether(nodes, { msMax: START_MS_MAX });
@@ -192,14 +195,14 @@ function createLinks(
   const cuts = new Map<string, readonly [string, string]>();
   const regionOf = (name: string) => {
     const region = everyRegion(description).find((one) => one.name === name);
-    if (region === undefined) throw new RangeError(`region must be one of the ring, got ${name}`);
+    if (region === undefined) throw new RangeError(`region must be in the cluster, got ${name}`);
     return region;
   };
   const keyOf = (one: string, other: string) => [one, other].sort().join(' ');
   return {
     cut: (one, other) => {
       if (one === other || cuts.has(keyOf(one, other)))
-        throw new RangeError(`${one} and ${other} are cut already, or one`);
+        throw new RangeError(`${one} and ${other} are already partitioned, or are the same region`);
       network.cut(regionOf(one), regionOf(other));
       cuts.set(keyOf(one, other), [one, other]);
     },

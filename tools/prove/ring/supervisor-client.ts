@@ -1,30 +1,30 @@
-/** The client of a ring's supervisor, for users of the ring. */
+/** The HTTP client for a test cluster's supervisor. */
 
 import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, request } from 'node:http';
 import type { RingStatus } from './run-files.ts';
 
 interface SupervisorClient {
-  /** Undefined while nobody listens. */
+  /** Returns undefined if the supervisor is not listening. */
   status(): Promise<RingStatus | undefined>;
-  /** @param path for example `/nodes/ring-1/kill`. @throws Error with what the supervisor says. */
+  /** @param path for example `/nodes/ring-1/kill`. @throws Error with the supervisor's message. */
   post(path: string): Promise<void>;
-  /** Waits for a turn with the ring. @returns what gives it back; the end of this process does, too. */
+  /** Waits for the cluster lock. @returns a function that releases it. Exiting the process releases it too. */
   turn(): Promise<() => void>;
 }
 
-/** A node that is stopped as on a server, and a ring that is mended, take their time. */
+/** Long enough for a graceful node stop or a cluster reset. */
 const ANSWER_MS_MAX = 300_000;
 
-/** @param socket its Unix socket. */
+/** @param socket the supervisor's Unix socket. */
 export function supervisorClient(socket: string): SupervisorClient {
   const send = async (method: string, path: string): Promise<string> => {
     // A new connection for each request: a busy supervisor may have closed a reused one without notice.
     const asked = request({ socketPath: socket, method, path, timeout: ANSWER_MS_MAX, agent: false });
-    asked.once('timeout', () => asked.destroy(new Error(`no answer within ${ANSWER_MS_MAX} ms`)));
+    asked.once('timeout', () => asked.destroy(new Error(`no response within ${ANSWER_MS_MAX} ms`)));
     const response = await responseOf(asked);
     const text = (await response.setEncoding('utf8').toArray()).join('');
-    if (response.statusCode !== 200) throw new Error(`the ring's supervisor refused ${method} ${path}: ${text}`);
+    if (response.statusCode !== 200) throw new Error(`the cluster supervisor rejected ${method} ${path}: ${text}`);
     return text;
   };
   return {
@@ -43,7 +43,7 @@ export function supervisorClient(socket: string): SupervisorClient {
     turn: async () => {
       const asked = request({ socketPath: socket, path: '/turn', agent: false });
       const response = await responseOf(asked);
-      // What holds the turn must not hold the process.
+      // The connection that holds the lock must not keep the process alive.
       response.socket.unref();
       response.on('error', () => undefined);
       return () => asked.destroy();

@@ -1,4 +1,4 @@
-/** What a ring's supervisor does for others, by HTTP over its Unix socket. */
+/** The HTTP API of a test cluster's supervisor, served on a Unix socket. */
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -8,14 +8,18 @@ import type { SupervisedRing } from './supervised-ring.ts';
 
 interface SupervisorParts {
   readonly ring: SupervisedRing;
-  /** Waits for a turn. @returns what gives it back */
+  /** Waits for the cluster lock. @returns a function that releases it. */
   readonly takeTurn: () => Promise<() => void>;
   readonly status: () => RingStatus;
 }
 
 /**
- * Answers GET /status, POST /nodes/NODE/ACTION, POST /nodes/NODE/admit/MODE or restore/BACKUP, POST /links/REGION/REGION/cut or heal, POST /witness, and GET /turn, whose answer
- * begins when it is the asker's turn and ends when the asker hangs up.
+ * Serves these routes:
+ * GET /status
+ * GET /turn, which responds once the caller has the cluster lock, and holds it until the caller disconnects
+ * POST /nodes/NODE/ACTION, /nodes/NODE/admit/MODE, /nodes/NODE/restore/BACKUP
+ * POST /links/REGION/REGION/cut, /links/REGION/REGION/heal
+ * POST /witness
  */
 export async function serveSupervisor(socket: string, parts: SupervisorParts): Promise<void> {
   const server = createServer((request, response) => {
@@ -24,7 +28,7 @@ export async function serveSupervisor(socket: string, parts: SupervisorParts): P
       if (!response.headersSent) send(response, error instanceof RangeError ? 400 : 500, { message });
     });
   });
-  // A turn may be waited for, and had, for as long as a proof takes.
+  // A client may wait for the lock, or hold it, for a whole test run.
   server.requestTimeout = 0;
   server.listen(socket);
   await once(server, 'listening');

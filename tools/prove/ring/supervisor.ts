@@ -1,4 +1,7 @@
-/** The process that owns a ring: network, nodes and folders. It ends, and everything with it, at SIGTERM or when its owner is gone. */
+/**
+ * The process that manages a test cluster's network, nodes and files. It removes them all on SIGTERM, or when its owner
+ * exits.
+ */
 
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -12,7 +15,7 @@ import { createTurns } from './turns.ts';
 
 const OWNER_POLL_MS = 500;
 
-/** Its one parameter, in which the request lies. */
+/** The only argument is the directory that contains request.json. */
 const [, , runFolder = ''] = process.argv;
 const files = runFiles(runFolder);
 const { owner, nodesPerRegion, begins }: RingRequest = JSON.parse(readFileSync(files.request, 'utf8'));

@@ -1,8 +1,8 @@
-/** Gives users turns with a ring: one at a time, in the order of their requests. */
+/** A FIFO lock that gives tests exclusive use of the cluster. */
 
 /**
- * @param afterEach repairs what a turn may have left broken. The next turn begins after it.
- * @returns a function that waits for a turn, and returns the function that ends the turn.
+ * @param afterEach resets the cluster after each release, before the next holder gets it.
+ * @returns a function that acquires the lock and resolves to its release function.
  */
 export function createTurns(afterEach: () => Promise<void>): () => Promise<() => void> {
   let free: Promise<void> = Promise.resolve();

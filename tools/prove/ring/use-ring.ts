@@ -1,4 +1,4 @@
-/** Starts a ring: one that all test files of a run share, or a separate one. */
+/** Starts a test cluster, either shared by all test files of a run or private to the caller. */
 
 import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync } from 'node:fs';
@@ -13,15 +13,15 @@ import { type RingRequest, runFiles } from './run-files.ts';
 import { RUN_FOLDER_PREFIX } from './slot.ts';
 import { supervisorClient } from './supervisor-client.ts';
 
-/** A busy machine takes minutes to start seven processes of Java. */
+/** A loaded host takes minutes to start seven JVMs. */
 const RING_START_MS_MAX = 900_000;
-/** The time limit of a `beforeAll` that asks for a ring: it also waits until the file that has the ring has run all its tests. */
+/** Timeout for a `beforeAll` that acquires the cluster. It includes waiting for other test files to release it. */
 export const RING_WAIT_MS_MAX = 2_700_000;
 const POLL_MS = 200;
 
 /**
- * The ring of this run of tests: started by the first caller, and reserved for each caller until its `close`. It ends with the run.
- * A folder that PICL_IDP_RING names has a ring that runs already, and is used instead.
+ * Acquires the test run's shared cluster until `close`. The first caller starts it, and it is destroyed when the run
+ * finishes. If PICL_IDP_RING is set, uses the running cluster in that directory instead.
  */
 export async function useRing(): Promise<Ring> {
   const given = process.env['PICL_IDP_RING'] || undefined;
@@ -31,13 +31,13 @@ export async function useRing(): Promise<Ring> {
 }
 
 interface StartRingOptions {
-  /** From 1 to 3, in each of the two regions that serve. @default 3 */
+  /** 1 to 3 nodes in each of the two serving regions. @default 3 */
   readonly nodesPerRegion?: number;
-  /** `bare`: network and secrets are there, and no node runs. @default 'ready' */
+  /** `bare` creates the network and secrets but starts no node. @default 'ready' */
   readonly begins?: RingRequest['begins'];
 }
 
-/** A ring of one's own, which ends with this process. */
+/** Starts a private cluster, which is destroyed when this process exits. */
 export async function startRing({ nodesPerRegion = 3, begins = 'ready' }: StartRingOptions = {}): Promise<Ring> {
   requireRing();
   const runFolder = await mkdtemp(join(tmpdir(), RUN_FOLDER_PREFIX));
@@ -46,10 +46,10 @@ export async function startRing({ nodesPerRegion = 3, begins = 'ready' }: StartR
   return openRing(runFolder);
 }
 
-/** @throws Error that says what this machine lacks. */
+/** @throws Error that lists the missing prerequisites. */
 function requireRing(): void {
   const missing = missingForRing();
-  if (missing.length > 0) throw new Error(`no ring can run here, for this machine lacks ${missing.join('; ')}`);
+  if (missing.length > 0) throw new Error(`cannot run a test cluster, because this host lacks ${missing.join('; ')}`);
 }
 
 async function ringOfRun(): Promise<RunFolder> {
@@ -63,11 +63,11 @@ async function ringOfRun(): Promise<RunFolder> {
 interface RunFolder {
   readonly runFolder: string;
   readonly owner: ProcessIdentity;
-  /** The caller is the first of this run of tests, and does what is done once. */
+  /** Whether the caller is the first in this test run, and must do the one-time setup. */
   readonly isNew: boolean;
 }
 
-/** The folder of this run of tests, made by the first who asks. */
+/** Returns the test run's directory. The first caller creates it. */
 export function claimRunFolder(): RunFolder {
   const owner = ownerOfRun();
   const runFolder = join(tmpdir(), `${RUN_FOLDER_PREFIX}${owner.pid}-${owner.startedAt}`);
@@ -80,7 +80,7 @@ export function claimRunFolder(): RunFolder {
   }
 }
 
-/** Jest's main process, whose workers come and go; this process where there is no such one. */
+/** Returns Jest's main process, which outlives its workers, or this process outside Jest. */
 function ownerOfRun(): ProcessIdentity {
   return identityOf(Number(process.env['PICL_IDP_TEST_RUN'] ?? process.pid));
 }
@@ -96,7 +96,7 @@ async function startSupervisor(runFolder: string, asked: RingRequest): Promise<v
   supervisor.unref();
 }
 
-/** @param options.tells a line of progress for each node and step. @throws Error that says why the ring could not start. */
+/** @param options.tells whether to print progress. @throws Error with the reason if the cluster fails to start. */
 async function waitUntilReady(runFolder: string, { tells }: { readonly tells: boolean }): Promise<void> {
   const files = runFiles(runFolder);
   const supervisor = supervisorClient(files.socket);
@@ -104,12 +104,12 @@ async function waitUntilReady(runFolder: string, { tells }: { readonly tells: bo
   let told = 0;
   for (;;) {
     const status = await supervisor.status();
-    for (const line of (tells && status?.progress.slice(told)) || []) process.stderr.write(`ring: ${line}\n`);
+    for (const line of (tells && status?.progress.slice(told)) || []) process.stderr.write(`cluster: ${line}\n`);
     told = status?.progress.length ?? told;
     if (status?.phase === 'ready') return;
     if (status?.phase === 'failed' || Date.now() > deadline) {
       const log = await readFile(files.log, 'utf8').catch(() => '');
-      throw new Error(`the ring did not start: ${status?.progress.at(-1) ?? 'no supervisor'}\n${log}`);
+      throw new Error(`the test cluster did not start: ${status?.progress.at(-1) ?? 'no supervisor'}\n${log}`);
     }
     await sleep(POLL_MS);
   }

@@ -1,4 +1,7 @@
-/** A witness that joins a ring and leaves it: a third region, which has claims and logins, and by which either other region may be lost. */
+/**
+ * Adds and removes the replicas of a test cluster's witness, which keeps a quorum for claims when a serving region is
+ * lost.
+ */
 
 import { dataCentresClause } from '../../../app/operator/cluster/replication.ts';
 import { type Replication, replicationOf, systemReplication } from '../../../app/operator/cluster/ring-plan.ts';
@@ -8,14 +11,17 @@ import type { RingDescription } from './plan.ts';
 import { changeSchema } from './schema.ts';
 
 /**
- * Gives the witness, which runs and is seen by all, its replicas. It holds none of the rows that were there before, and need not: each
- * four of the seven have one of any four of the six.
+ * Adds replicas on the witness, which must be up. It needs no existing data, because every quorum of four out of seven
+ * overlaps every earlier quorum of four out of six.
  */
 export function addReplicas(description: RingDescription): Promise<void> {
   return replicate(description, [...description.regions, description.witness]);
 }
 
-/** Has the node leave the ring, and takes its replicas away after: Cassandra keeps logins wherever there is a node. It still runs then. */
+/**
+ * Decommissions the witness and then removes its replicas, because Cassandra requires `system_auth` in every data
+ * center that has a node. The process keeps running.
+ */
 export async function removeReplicas(description: RingDescription): Promise<void> {
   for (const node of description.witness.nodes) await decommission(node);
   await replicate(description, description.regions);

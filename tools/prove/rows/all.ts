@@ -1,4 +1,7 @@
-/** The rows of the proof, in the order that restarts the fewest nodes: what needs a whole ring first, what brings the witness in or leaves traces last. */
+/**
+ * All fault-injection scenarios, ordered to minimize node restarts. Those that need an intact cluster run first; those
+ * that add the witness or leave state behind run last.
+ */
 
 import type { ProofRow } from '../proof-row.ts';
 import { assignmentsRace } from './assignments-race.ts';

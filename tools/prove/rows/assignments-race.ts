@@ -1,4 +1,6 @@
-/** `assignments.race`: users of a service sign in for the first time, and with new keys, from both regions at once while nodes are killed. */
+/**
+ * Scenario `assignments.race`: first sign-ins and key changes race from both regions while Cassandra nodes are killed.
+ */
 
 import { createAssignmentCommands } from '../../../app/dbwriter/assignments/assign-user.ts';
 import { eachOf } from '../../../app/platform/each-of.ts';
@@ -16,11 +18,11 @@ const AT_ONCE_SMALL = 2;
 const RACERS_PER_REGION = 2;
 const SERVICE = 'sync-1.5';
 const NODES = 4;
-/** Of all users together, so that nodes get full and room is raced for too. */
+/** Total capacity relative to demand. It is tight, so that writers also compete for slots. */
 const ROOM = 1.3;
 const REQUESTER = { clientAddress: 'proof' };
 
-/** An answer that a user got. All answers for one client state must have the same uid. */
+/** An assignment returned to a user. All responses for one client state must have the same uid. */
 interface AssignedAnswer {
   readonly email: string;
   readonly clientState: string;
@@ -70,12 +72,12 @@ export const assignmentsRace: ProofRow = {
         { kind: 'safety', what: 'sign-ins that succeeded', found: String(told.length), holds: told.length > 0 },
         {
           kind: 'performance',
-          what: 'sign-ins that were answered',
+          what: 'sign-ins that got a response',
           found: `${told.length} of ${asked}`,
           holds: told.length > asked / 2,
         },
         ...Object.entries(objections).map(([what, count]) => none(what, count)),
-        none('nodes with more users than they have room for', overfull(known, capacity)),
+        none('storage nodes over capacity', overfull(known, capacity)),
       ],
       value: total,
       unit: 'objections',
@@ -89,14 +91,14 @@ async function addNodes(
   store: Store | undefined,
   { runName, capacity }: { runName: string; capacity: number },
 ): Promise<void> {
-  if (store === undefined) throw new RangeError('a proof needs a store');
+  if (store === undefined) throw new RangeError('the scenario needs a store');
   for (const { node } of await withRetries(() => store.nodesOf(SERVICE)))
     await withRetries(() => store.updateNode(SERVICE, { node, closed: true }));
   const nodes = Array.from({ length: NODES }, (_, number) => `https://${runName}-${number}.example`.toLowerCase());
   for (const node of nodes) await withRetries(() => store.addNode(SERVICE, { node, capacity }));
 }
 
-/** Undefined when the store could not say: the client would ask again. */
+/** Returns undefined if no assignment was returned, in which case a real client would retry. */
 async function assign(
   writer: AssignmentWriter,
   { email, generation, clientState }: { email: string; generation: number; clientState: string },
@@ -133,7 +135,7 @@ async function readAll(stores: readonly Store[], emails: readonly string[], prog
   return known;
 }
 
-/** Counts answers that contradict each other. */
+/** Counts responses that contradict each other. */
 function contradictions(answers: readonly AssignedAnswer[]): Readonly<Record<string, number>> {
   const byState = Map.groupBy(answers, ({ email, clientState }) => `${email} ${clientState}`);
   const byUid = Map.groupBy(answers, ({ uid }) => uid);
@@ -145,7 +147,7 @@ function contradictions(answers: readonly AssignedAnswer[]): Readonly<Record<str
   };
 }
 
-/** Counts answers that the final state contradicts. */
+/** Counts responses that contradict the final state. */
 function finalViolations(
   answers: readonly AssignedAnswer[],
   known: Awaited<ReturnType<typeof readAll>>,
@@ -153,7 +155,7 @@ function finalViolations(
   const isLost = ([email, all]: [string, readonly AssignedAnswer[]]) => {
     const [last] = [...all].sort((one, other) => (one.clientState < other.clientState ? 1 : -1));
     const inRegions = known.get(email) ?? [];
-    // Newer keys, whose answer was lost, may have replaced those of the last answer.
+    // A key change whose response was lost may have superseded the last acknowledged assignment.
     return inRegions.some(
       (user) => user === undefined || (user.clientState === last?.clientState && user.uid !== last.uid),
     );
@@ -165,7 +167,10 @@ function finalViolations(
   };
 }
 
-/** Counts users, and not what they have there: with new keys a user stays on a node, also on a full one, beside the data of the old. */
+/**
+ * Counts nodes over capacity by users, not uids. After a key change, a user stays on the node with a second uid, even
+ * if the node is full.
+ */
 function overfull(known: Awaited<ReturnType<typeof readAll>>, capacity: number): number {
   const nodes = [...known.values()].flatMap(([user]) => user?.node ?? []);
   return [...Map.groupBy(nodes, (node) => node).values()].filter((users) => users.length > capacity).length;

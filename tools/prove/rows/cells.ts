@@ -1,4 +1,4 @@
-/** Trying the cells of the table of cases: every operation, in one region, in one case. */
+/** Tests cells of the failure matrix, by running every operation in one region during one failure case. */
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import { CASES, type Case, type CellEnding, endingOf, OPERATIONS, type OperationName } from '../cases.ts';
@@ -10,15 +10,21 @@ import { machineClock } from '../workload/testbed.ts';
 import { percentilesOf, percentilesText } from './percentiles.ts';
 
 const OPERATIONS_AT_ONCE = 4;
-/** A busy machine may answer 503 to an operation that it could serve, so it is tried again. A forbidden operation is never served. */
+/**
+ * A loaded host may return 503 for an operation that should succeed, so it is retried. Operations that must fail are
+ * not.
+ */
 const TRIES_MAX = 30;
 /** The availability threshold: a cell that needs more tries is slow. */
 const PROMPT_TRIES_MAX = 4;
 /** The pause before each try beyond that threshold. */
 const BACKOFF_MS = 1000;
-/** Most 503 come by then. */
+/** Threshold for the median latency of a 503. */
 const PROMPT_MS_MAX = 2500;
-/** A browser or a balancer gives up later; some cells need three requests before they are answered so. */
+/**
+ * Threshold for the slowest 503, below browser and load balancer timeouts. Some cells take three requests to reach
+ * their 503.
+ */
 const PATIENT_MS_MAX = 10_000;
 
 export interface Cell {
@@ -38,14 +44,14 @@ function caseNamed(name: string): Case {
   return found;
 }
 
-/** A case to be tried in a region, with what clients need for it. */
+/** A case to test in a region, with its fixtures. */
 export interface PreparedCase {
   readonly name: string;
   readonly region: string;
   readonly material: Material;
 }
 
-/** Makes what clients need in each case, while all is well, each by the services of its region. */
+/** Creates the fixtures for each case through its region's services. Call it while the cluster is healthy. */
 export async function prepareCases(
   { environment, runName, progress }: ProofContext,
   places: readonly { readonly name: string; readonly region: string }[],
@@ -60,7 +66,7 @@ export async function prepareCases(
   return prepared;
 }
 
-/** Tries the cells of a case, in every region that something was made for. */
+/** Tests a case in every region for which it was prepared. */
 export async function tryCases(
   context: ProofContext,
   prepared: readonly PreparedCase[],
@@ -112,7 +118,7 @@ function isFailure(ending: Cell['got']): boolean {
 
 /** A safety finding for each case and region, and performance findings for retries and for the latency of a 503. */
 export function cellFindings(cells: readonly Cell[]): readonly Finding[] {
-  const groups = Map.groupBy(cells, (cell) => `${cell.case}, asked in ${cell.region}`);
+  const groups = Map.groupBy(cells, (cell) => `${cell.case}, requested in ${cell.region}`);
   const waited = percentilesOf(cells.filter(({ got }) => got === 'unavailable').map(({ ms }) => ms));
   return [
     ...[...groups].map(([what, own]): Finding => {
@@ -120,7 +126,7 @@ export function cellFindings(cells: readonly Cell[]): readonly Finding[] {
       const list = wrong.map(({ operation, wanted, got }) => `${operation}: ${got}, not ${wanted}`);
       return {
         kind: 'safety',
-        what: `cells of "${what}" that are as in the table`,
+        what: `cells of "${what}" that match the matrix`,
         found: [`${own.length - wrong.length} of ${own.length}`, ...list].join('; '),
         holds: wrong.length === 0,
       };
@@ -134,7 +140,7 @@ export function cellFindings(cells: readonly Cell[]): readonly Finding[] {
     },
     {
       kind: 'performance',
-      what: 'cells answered 503, in time',
+      what: 'latency of 503 responses',
       found: percentilesText(waited),
       holds: waited.p50 <= PROMPT_MS_MAX && waited.max <= PATIENT_MS_MAX,
     },

@@ -1,4 +1,7 @@
-/** `claims.race`: creates of the same addresses race from both regions while nodes are killed; some over accounts that are being verified. */
+/**
+ * Scenario `claims.race`: sign-ups for the same emails race from both regions while nodes are killed. Some also race
+ * with verification.
+ */
 
 import { SESSION_IDLE_MS } from '../environment/environment.ts';
 import type { Operator } from '../environment/operator.ts';
@@ -41,16 +44,16 @@ export const claimsRace: ProofRow = {
     );
     const { history, kills, ...converged } = recorded;
     const { findings, objections, shown } = findingsOf(history, {
-      'e-mails that two accounts were given': ['duplicate-claim'],
-      'accounts that nobody can log in to': ['nobody-can-log-in', 'mixed-password'],
-      'claims that their uid does not lead to, after the janitor': ['claim-without-directory'],
-      'accounts that were verified, and replaced as unverified': ['replaced-and-verified'],
+      'emails given to two accounts': ['duplicate-claim'],
+      'accounts with no working password': ['nobody-can-log-in', 'mixed-password'],
+      'accounts missing from the uid index after the janitor ran': ['claim-without-directory'],
+      'verified accounts that were replaced as unverified': ['replaced-and-verified'],
       'acknowledged writes that were lost': ['lost-write'],
     });
     return {
-      tried: `${creates} creates of ${emails} e-mails from both regions at once, ${kills} nodes killed`,
+      tried: `${creates} concurrent creates of ${emails} emails from both regions, ${kills} nodes killed`,
       findings: [
-        { kind: 'performance', what: 'creates asked for', found: `${creates} of ${wanted}`, holds: creates >= wanted },
+        { kind: 'performance', what: 'creates attempted', found: `${creates} of ${wanted}`, holds: creates >= wanted },
         ...answered(history.operations),
         ...findings,
       ],
@@ -62,7 +65,9 @@ export const claimsRace: ProofRow = {
   },
 };
 
-/** Once over all claims, from wherever a walk begins to their end, and from there on: two calls may find fewer than the others. */
+/**
+ * Runs the janitor over all accounts. Two extra calls cover the short pages caused by its random start and wraparound.
+ */
 async function runJanitor({ environment, progress }: ProofContext): Promise<void> {
   const [region] = environment.regions;
   const store = await environment.store(region);
@@ -74,12 +79,12 @@ async function runJanitor({ environment, progress }: ProofContext): Promise<void
     rowsMax: JANITOR_ROWS,
   };
   for (let call = 1; call <= calls; call += 1) {
-    progress(`the janitor walks: ${call} of ${calls}`);
+    progress(`janitor batch ${call} of ${calls}`);
     await withRetries(() => store.prune({ ...options, now: Date.now() }));
   }
 }
 
-/** Slice by slice: a ring node that counts tens of thousands of rows at once does not answer in time. */
+/** Counts by token range, because one COUNT over tens of thousands of rows times out. */
 async function countClaims(operator: Operator): Promise<number> {
   const slice = 2n ** 64n / COUNTED_SLICES;
   let count = 0;

@@ -1,4 +1,4 @@
-/** `clock.skew`: a writer whose clock is ten minutes ahead, then corrected: what is changed later wins. */
+/** Scenario `clock.skew`: a later change must win over an earlier one whose writer's clock was ten minutes ahead. */
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
@@ -21,10 +21,10 @@ import { type Clock, machineClock } from '../workload/testbed.ts';
 const AHEAD_MS = 600_000;
 const ROUNDS = 100;
 const AT_ONCE = 4;
-/** Then the other region has read what the first wrote: what is written before that is not later, but at the same time. */
+/** Time allowed for replication. A write in the other region before that would be concurrent instead of later. */
 const REPLICATED_MS = 1000;
 
-/** The writer with the clock that is ahead, and the one that comes later, each in a region of its own or both in one. */
+/** The skewed writer and the later writer, in the same region or in different ones. */
 interface Writers {
   readonly ahead: Person & { readonly store: AccountStore };
   readonly later: Person & { readonly store: AccountStore };
@@ -102,7 +102,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
     const now = Date.now();
     await later.store.changeLimit(key, { now, change: () => recordAt(now, 2) });
     const left = await later.store.changeLimit(key, { now, change: (record) => record });
-    // Counters are each region's own.
+    // Counters are per region.
     return left?.hits === 2;
   },
 };

@@ -1,4 +1,7 @@
-/** `commit.lost`: a claim that was decided, and written only in the region that asked, holds in the other, and the daily repair writes it there. */
+/**
+ * Scenario `commit.lost`: an LWT whose Paxos commit reached only the local region must still hold in the other region,
+ * and the daily Paxos repair must replicate it.
+ */
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import type { Outcome } from '../history/history.ts';
@@ -12,15 +15,15 @@ import { createAccount } from '../workload/steps.ts';
 import { machineClock } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
 
-/** Claims with a lost commit that are looked for. */
+/** Target number of claims with a lost commit. */
 const WANTED = 20;
 const CUTS_MAX = 30;
-/** A cut meets some of them between the decision and its commit. */
+/** Enough concurrent sign-ups that a partition catches some between accept and commit. */
 const AT_ONCE = 48;
 const BEFORE_CUT_MS = 1000;
-/** Longer than a message between nodes is good for: what TCP delivers after the heal is dropped unread. */
+/** Longer than the internode message timeout, so that messages which TCP retransmits after the heal are dropped. */
 const CUT_MS = 4000;
-/** Until TCP has tried again. */
+/** Time for TCP to retransmit. */
 const HEALED_MS = 5000;
 const CLAIMED_AGAIN_AT_ONCE = 4;
 const TRIES_MAX = 20;
@@ -44,7 +47,8 @@ export const commitLost: ProofRow = {
     const half: Claim[] = [];
     let cuts = 0;
     try {
-      // Hints, and Cassandra's own look at open decisions, would do it first; neither lasts through all that a ring meets.
+      // Disable hints and automatic Paxos repair. They would deliver the commits first, but neither covers every
+      // outage.
       for (const node of ring.nodes) await Promise.all([forgetHints(node), setOwnPaxosRepairs(node, false)]);
       const ofOneRegion = (claims: readonly Claim[]) =>
         heldByFewer(claims, { than: 1, of: ring.nodes.filter(({ dataCentre }) => dataCentre === regions[1]) });
@@ -52,24 +56,24 @@ export const commitLost: ProofRow = {
         half.push(...(await ofOneRegion(await signUpsIntoCut(context, { signUp, cut: cuts }))));
         progress(`${half.length} of ${wanted} claims have lost their commit`);
       }
-      // A second claim finishes the first one, so that these two halves are tried apart.
+      // A second LWT on a row completes the first, so the two checks use separate halves of the claims.
       const claimedAgain = await ofOneRegion(half.filter((_, at) => at % 2 === 0));
       const givenTwice = await countGivenAgain(claimedAgain, { signUp, environment });
       const before = await ofOneRegion(half.filter((_, at) => at % 2 === 1));
       for (const node of ring.nodes) await dailyRepairBy(node);
       const after = await heldByFewer(before, { than: ring.nodes.length / 2 + 1, of: ring.nodes });
       return {
-        tried: `${cuts} cuts into sign-ups in ${regions[0]}, without hints: ${half.length} that were acknowledged were in no file of ${regions[1]}`,
+        tried: `${cuts} partitions during sign-ups in ${regions[0]}, without hints: ${half.length} acknowledged accounts were in no SSTable of ${regions[1]}`,
         ...brokenOf([
           {
             kind: 'safety',
-            what: `such addresses that ${regions[1]} was asked for, and that lost their first account`,
+            what: `emails claimed again in ${regions[1]}, and first accounts lost as a result`,
             found: `${claimedAgain.length} and ${givenTwice}`,
             holds: claimedAgain.length > 0 && givenTwice === 0,
           },
           {
             kind: 'safety',
-            what: 'others without a majority before the daily repair, and after it',
+            what: 'other accounts on fewer than a quorum of nodes, before and after the daily repair',
             found: `${before.length} and ${after.length}`,
             holds: before.length > 0 && after.length === 0,
           },
@@ -93,7 +97,7 @@ async function signUpOf({ environment, seed, runName }: ProofContext): Promise<S
   };
 }
 
-/** @returns the claims that were acknowledged about the moment of the cut. */
+/** @returns the claims acknowledged around the start of the partition. */
 async function signUpsIntoCut(
   { environment: { ring, regions }, runName }: ProofContext,
   { signUp, cut }: { readonly signUp: SignUp; readonly cut: number },
@@ -109,7 +113,7 @@ async function signUpsIntoCut(
       return last;
     }),
   );
-  // A client's fault is thrown when the link is whole again.
+  // Defer client errors until the partition has healed.
   const ended = clients.catch(() => undefined);
   await machineClock.pause(BEFORE_CUT_MS);
   await ring.cut(...regions).finally(() => {
@@ -122,7 +126,7 @@ async function signUpsIntoCut(
   return (await clients).flat();
 }
 
-/** By the nodes' files: a read would repair them. */
+/** Inspects SSTables directly, because a CQL read would trigger read repair. */
 async function heldByFewer(
   claims: readonly Claim[],
   { than, of }: { readonly than: number; readonly of: readonly RingNode[] },
@@ -132,7 +136,7 @@ async function heldByFewer(
   return claims.filter(({ email }) => held.filter((own) => own.includes(email)).length < than);
 }
 
-/** Claims each address in the second region. @returns how many are not refused, or have another account then. */
+/** Claims each email again in the second region. @returns how many were not rejected, or now have another account. */
 async function countGivenAgain(
   claims: readonly Claim[],
   { signUp, environment }: { readonly signUp: SignUp } & Pick<ProofContext, 'environment'>,
@@ -144,7 +148,7 @@ async function countGivenAgain(
     let outcome: Outcome = 'unknown';
     for (let tries = 0; tries < TRIES_MAX && outcome !== 'ok' && outcome !== 'refused'; tries += 1)
       ({ outcome } = await signUp(region, email));
-    // A try whose outcome was not known may have won, and be what refuses the next.
+    // An attempt with an unknown outcome may have won and caused the later rejection, so check the uid too.
     const account = await withRetries(() => store.sealedAccountByEmail(email, { clientAddress: email }));
     if (outcome !== 'refused' || account?.uid !== uid) given += 1;
   });

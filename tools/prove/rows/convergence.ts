@@ -1,4 +1,4 @@
-/** Waits until a region has all that the other region stored while they were cut off, and measures the time. */
+/** Measures how long after a partition each region takes to receive the other's writes. */
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import type { Operator } from '../environment/operator.ts';
@@ -16,15 +16,15 @@ interface Passed {
   readonly load: Load;
   readonly cells: readonly Cell[];
   readonly prepared: readonly PreparedCase[];
-  /** While the regions were apart. */
+  /** The interval of the partition. */
   readonly within: { readonly from: number; readonly to: number };
 }
 
-/** A row that one region stored and the other must have in the end. */
+/** A row written in one region that must eventually reach the other. */
 interface Stored {
   readonly cql: string;
   readonly key: string;
-  /** Whether the row must be marked as ended, and not only exist. */
+  /** Whether the row must also have `dead_at` set. */
   readonly isDead: boolean;
 }
 
@@ -32,7 +32,7 @@ const FIND_SESSION = 'SELECT dead_at FROM picl.sessions WHERE stored_id = ?';
 const FIND_TOKEN = 'SELECT dead_at FROM picl.one_time_tokens WHERE stored_id = ?';
 const FIND_CLAIM = 'SELECT uid FROM picl_claims.accounts WHERE normalized_email = ?';
 
-/** What a region stored while it was alone, as far as it acknowledged it: sessions that logins opened, and what the cells of the table did. */
+/** Lists the writes that a region acknowledged during the partition, from the background load and the matrix cells. */
 function storedIn(region: string, { load, cells, prepared, within }: Passed): readonly Stored[] {
   const served = (operation: Cell['operation']) =>
     prepared.filter((one) =>
@@ -62,25 +62,25 @@ function storedIn(region: string, { load, cells, prepared, within }: Passed): re
   ];
 }
 
-/** Waits until each region has what the other stored. @returns seconds until the last had it */
+/** Waits until each region has the other's writes. @returns the seconds that the slower direction took. */
 export async function converged(
   { environment, progress }: ProofContext,
   passed: Passed,
 ): Promise<{ seconds: number; findings: readonly Finding[] }> {
-  progress('the regions converge');
+  progress('waiting for the regions to converge');
   const ways = await Promise.all(
     environment.regions.map(async (from, index) => {
       const to = environment.regions[1 - index] ?? '';
       const stored = storedIn(from, passed);
       const { ms, missing } = await untilStored(environment.operatorIn(to), stored, { msMax: CONVERGED_MS_MAX });
       const found = `${missing} missing of ${stored.length} rows, after ${Math.round(ms)} ms`;
-      return { ms, finding: { ...none(`what ${from} stored alone is in ${to}`, missing), found } };
+      return { ms, finding: { ...none(`writes made in ${from} during the outage reached ${to}`, missing), found } };
     }),
   );
   return { seconds: Math.max(...ways.map(({ ms }) => ms)) / 1000, findings: ways.map(({ finding }) => finding) };
 }
 
-/** @returns ms until everything was read, and how much is still missing when `msMax` is over. */
+/** @returns the elapsed ms, and the number of rows still missing after `msMax`. */
 async function untilStored(
   reader: Pick<Operator, 'execute'>,
   stored: readonly Stored[],

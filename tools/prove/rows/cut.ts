@@ -1,4 +1,7 @@
-/** `cut`: the regions are cut from each other for minutes under load, with a witness and without, fenced and not, and healed. */
+/**
+ * Scenario `cut`: partitions the regions for minutes under load and then heals them, with and without a witness and a
+ * fence.
+ */
 
 import { type Finding, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
 import { untilUnreachable } from '../ring/management.ts';
@@ -9,11 +12,11 @@ import { type Cell, cellFindings, prepareCases, tryCases } from './cells.ts';
 import { CONVERGED_MS_MAX, converged } from './convergence.ts';
 import { loadFindings } from './load-findings.ts';
 
-/** The least time without a link, at full scale. */
+/** Minimum duration of the partition at full scale. */
 const CUT_SECONDS = 180;
 const BEFORE_MS = 5000;
 const PROMPT_MS_MAX = 5000;
-/** Services that were cut off read of the fence when its row has come to them. */
+/** Time for the fence to replicate to the fenced region and be read by its services. */
 const FENCE_READ_MS = 5000;
 const WITHOUT_WITNESS = 'cut';
 
@@ -40,7 +43,7 @@ export const cut: ProofRow = {
     await load.stop();
     const cells = [...alone.cells, ...witnessed.cells, ...ownFence];
     return {
-      tried: `the link cut under load in both regions, for ${alone.seconds} s without a witness and for ${witnessed.seconds} s with one, each before a fence and after it: ${cells.length} cells of the table`,
+      tried: `regions partitioned under load for ${alone.seconds} s without a witness and ${witnessed.seconds} s with one, each before and after a fence: ${cells.length} matrix cells`,
       findings: [...cellFindings(cells), ...alone.findings, ...witnessed.findings],
       value: Math.max(alone.convergedSeconds, witnessed.convergedSeconds),
       unit: 's to converge after the heal',
@@ -53,12 +56,12 @@ export const cut: ProofRow = {
 interface CutOnce {
   readonly cells: readonly Cell[];
   readonly findings: readonly Finding[];
-  /** The time without a link. */
+  /** Duration of the partition. */
   readonly seconds: number;
   readonly convergedSeconds: number;
 }
 
-/** Cuts the link, tries the cases of both regions and, after the second is fenced, those of the first, and heals it. */
+/** Partitions the regions and tests both, then fences the second and tests the first, then heals the partition. */
 async function cutOnce(
   context: ProofContext,
   load: Load,
@@ -96,7 +99,10 @@ async function cutOnce(
   };
 }
 
-/** Before any node has noticed the cut, what needs the other region waits for it: not for long, in either region. */
+/**
+ * Until the failure detector notices the partition, cross-region requests must wait for a timeout. Checks that both
+ * regions still respond promptly.
+ */
 async function hesitation({ environment, runName }: ProofContext, when: string): Promise<readonly Finding[]> {
   const services = await environment.services();
   const asked = await Promise.all(
@@ -108,15 +114,15 @@ async function hesitation({ environment, runName }: ProofContext, when: string):
   );
   return asked.map(({ ending, ms }, index) => ({
     kind: 'performance',
-    what: `in the first seconds of "${when}" ${environment.regions[index]} answers in time what it cannot know`,
+    what: `${environment.regions[index]} responds promptly to a cross-region request in the first seconds of "${when}"`,
     found: `${ending} in ${Math.round(ms)} ms`,
     holds: ms <= PROMPT_MS_MAX && ending !== 'unreachable',
   }));
 }
 
-/** Until each node takes all of the other region for dead: with a witness none ever does, since gossip goes round by it. */
+/** Waits until each node sees the other region as down. With a witness that never happens, because it relays gossip. */
 async function noticed({ environment: { ring, regions }, progress }: ProofContext): Promise<void> {
-  progress('ring nodes notice the cut');
+  progress('waiting for Cassandra to detect the partition');
   const nodesOf = (region: string) => ring.nodes.filter(({ dataCentre }) => dataCentre === region);
   const [one, other] = regions.map(nodesOf);
   await Promise.all([

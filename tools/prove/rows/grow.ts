@@ -1,4 +1,7 @@
-/** `grow`: a region goes from three nodes to six under load, and back: one leaves dead, the others alive. */
+/**
+ * Scenario `grow`: scales a region from three nodes to six and back under load. One node is removed while down, the
+ * others while up.
+ */
 
 import { operate } from '../environment/commands.ts';
 import type { ProofRow } from '../proof-row.ts';
@@ -25,7 +28,7 @@ export const grow: ProofRow = {
         await ring.erase(node);
       }
       return {
-        tried: `${spares.length} nodes added in ${added} s by a command that was stopped once, and removed in ${left.join(', ')} s`,
+        tried: `${spares.length} nodes added in ${added} s with one interruption, and removed in ${left.join(', ')} s`,
         findings: [grown, await replicasOn(former)],
       };
     });

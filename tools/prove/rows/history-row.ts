@@ -1,4 +1,4 @@
-/** Shared by rows that record a history while nodes are killed, and check it. */
+/** Helpers for scenarios that record a history while nodes are killed, and then check it. */
 
 import { hintsDelivered } from '../environment/environment.ts';
 import { checkHistory } from '../history/check.ts';
@@ -8,16 +8,19 @@ import { readConvergedState } from '../workload/final-state.ts';
 import { createRandom } from '../workload/random.ts';
 import type { Testbed } from '../workload/testbed.ts';
 
-/** At any scale, work goes on until so many killed nodes are back: one of each region, since both lose their first at once. */
+/**
+ * At any scale, the workload runs until this many killed nodes have recovered. Both regions lose their first node at
+ * once, so each gets at least one kill.
+ */
 const KILLS_MIN = 1;
 const READS_AT_ONCE = 64;
 const CONVERGED_MS_MAX = 120_000;
-/** Far longer than any write was seen to take to the other region; a node that was away gets its writes later. */
+/** Far above any observed replication lag, because a node that was down receives its writes late. */
 const LAG_MS_MAX = 30_000;
 const VIOLATIONS_SHOWN = 50;
-/** Operations on what an objection is about, the last of them. */
+/** Maximum recent operations reported for a violation's subject. */
 const STORY_MAX = 200;
-/** Two nodes of six are away nearly always, and what they had in hand is lost with them. */
+/** Low, because two of six nodes are down most of the time and their in-flight requests fail. */
 const ANSWERED_SHARE_MIN = 0.5;
 
 interface RecordedRun {
@@ -28,8 +31,9 @@ interface RecordedRun {
 }
 
 /**
- * Runs a workload while nodes of both regions are killed, waits until all are back and have what they missed, and reads the end.
- * @param work is asked to go on until enough nodes were killed as well.
+ * Runs a workload while nodes are killed in both regions, waits for recovery and hint delivery, and reads the final
+ * state.
+ * @param work must continue until its `killed` argument returns true.
  */
 export async function runWhileKilling(
   { environment, seed, progress }: ProofContext,
@@ -39,7 +43,7 @@ export async function runWhileKilling(
   const testbed = await environment.testbed(createRandom(seed));
   const killing = environment.startKilling(createRandom(seed + 1));
   const operations = await work(testbed, () => killing.kills() >= KILLS_MIN).finally(() => {
-    progress('the last nodes come back');
+    progress('waiting for the last nodes to recover');
     return killing.stop();
   });
   await environment.ring.together();
@@ -55,7 +59,7 @@ export async function runWhileKilling(
   return { history, kills: killing.kills(), ...converged };
 }
 
-/** The checker's results as findings: one for each promise, and one for all other violations. */
+/** Converts the checker's violations to findings: one per guarantee, and one for all other rules. */
 export function findingsOf(
   history: History,
   promises: Readonly<Record<string, readonly Rule[]>>,
@@ -72,7 +76,7 @@ export function findingsOf(
   return {
     findings: [
       ...Object.entries(promises).map(([what, rules]) => finding(what, (rule) => rules.includes(rule))),
-      finding('other objections of the checker', (rule) => !named.includes(rule)),
+      finding('other consistency violations', (rule) => !named.includes(rule)),
     ],
     objections,
     shown: objections.slice(0, VIOLATIONS_SHOWN).map(({ operations, ...objection }) => ({
@@ -83,7 +87,7 @@ export function findingsOf(
   };
 }
 
-/** A violation with its operations: what was done, when, in ms since the first one, and the outcome. */
+/** Formats a violation with the kind, relative time in ms, and outcome of each operation. */
 function inWords({ text, operations }: Violation, byId: ReadonlyMap<string, Operation>): string {
   const done = operations.flatMap((id) => byId.get(id) ?? []).sort((one, other) => one.invokedAt - other.invokedAt);
   const since = (at: number) => Math.round(at - (done[0]?.invokedAt ?? 0));
@@ -98,7 +102,10 @@ function subjectOf(operation: Operation): string {
   return 'email' in operation ? operation.email : operation.storedId;
 }
 
-/** A store that does nothing breaks no promise: some operation must succeed (safety), and most of each kind must get a response (performance). */
+/**
+ * Guards against a vacuous pass: some operation must succeed (safety), and most of each kind must get a response
+ * (performance).
+ */
 export function answered(operations: readonly Operation[]): readonly Finding[] {
   const kinds = Map.groupBy(operations, ({ kind }) => kind);
   const shares = [...kinds].map(([kind, all]): Finding => {
@@ -106,7 +113,7 @@ export function answered(operations: readonly Operation[]): readonly Finding[] {
     const done = all.filter(({ outcome }) => outcome === 'ok').length;
     return {
       kind: 'performance',
-      what: `operations "${kind}" that were answered, and done`,
+      what: `"${kind}" operations that got a response, and that succeeded`,
       found: `${count} and ${done} of ${all.length}`,
       holds: count >= all.length * ANSWERED_SHARE_MIN && done > 0,
     };
@@ -118,7 +125,7 @@ export function answered(operations: readonly Operation[]): readonly Finding[] {
   ];
 }
 
-/** How many operations of each kind ended how. */
+/** Counts operations by kind and outcome. */
 export function countsOf({ operations }: History): Readonly<Record<string, number>> {
   const ends = Map.groupBy(operations, ({ kind, outcome }) => `${kind} ${outcome}`);
   return Object.fromEntries([...ends].map(([end, all]) => [end, all.length]));

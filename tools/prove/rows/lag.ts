@@ -1,4 +1,4 @@
-/** Measuring how long after its acknowledgement a write is not read yet in the other region. */
+/** Measures replication lag: the time from a write's acknowledgement until the other region can read it. */
 
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { Operator } from '../environment/operator.ts';
@@ -7,12 +7,12 @@ import { newSession } from '../workload/steps.ts';
 import { type Clock, machineClock } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
 
-/** A region that does not read a write by then has lost it. */
+/** A write that is not readable after this time counts as lost. */
 const LAG_MS_MAX = 60_000;
 const POLL_EVERY_MS = 1;
 const FIND_SESSION = 'SELECT stored_id FROM picl.sessions WHERE stored_id = ?';
 
-/** One session's way from a region to another. @returns ms from its acknowledgement; 0 when it was there before. */
+/** Writes a session and polls for it in the other region. @returns the lag in ms; 0 if the first read finds it. */
 export async function sessionLag({
   store,
   reader,
@@ -28,7 +28,7 @@ export async function sessionLag({
   return msUntil(async () => (await reader.execute(FIND_SESSION, [session.storedId])).length > 0, machineClock);
 }
 
-/** @throws Error when it does not come true. */
+/** Polls until the condition is true. @throws Error on timeout. */
 export async function msUntil(isTrue: () => Promise<boolean>, { now, pause }: Clock): Promise<number> {
   const from = now();
   for (;;) {

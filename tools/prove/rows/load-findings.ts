@@ -3,7 +3,7 @@
 import type { Finding } from '../proof-row.ts';
 import { FAILED_SHARE_MAX, type Load, shareOf } from '../services/load.ts';
 
-/** Tolerated in any case, because among few requests a single failure exceeds the share. */
+/** Always tolerated, because in a small sample a single failure exceeds the allowed rate. */
 const FAILED_MAX = 3;
 
 interface Interval {

@@ -1,4 +1,7 @@
-/** Shared by rows in which rows move between nodes while people use them: none is lost, no answer is stale, and each has its replicas. */
+/**
+ * Helpers for scenarios that stream data between nodes under load. They check for lost writes, stale reads and missing
+ * replicas.
+ */
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import { hintsDelivered } from '../environment/environment.ts';
@@ -17,10 +20,13 @@ import { answered, findingsOf } from './history-row.ts';
 const RESTING = 1000;
 const AT_ONCE = 8;
 const LAG_MS_MAX = 30_000;
-/** People take their time: nodes that start need the processors. */
+/** Slows the workload by this factor, to leave CPU for starting nodes. */
 const SLOWER = 10;
 
-/** Makes accounts that nobody reads, since a read would repair them. @returns a look at the files of one region's nodes. */
+/**
+ * Creates accounts that are never read, so that read repair cannot hide missing replicas. @returns a check of one
+ * region's SSTables.
+ */
 export async function restingAccounts({ environment, seed, runName, scale }: ProofContext) {
   const testbed = await environment.testbed(createRandom(seed + 1));
   const recorder = createRecorder(testbed.clock, runName);
@@ -42,14 +48,14 @@ export async function restingAccounts({ environment, seed, runName, scale }: Pro
     const wrong = emails.filter((email) => held.filter((own) => own.includes(email)).length !== racks);
     return {
       kind: 'safety',
-      what: `accounts that are not in the files of just ${racks} of ${nodes.length} nodes`,
+      what: `accounts that are not on exactly ${racks} of ${nodes.length} nodes`,
       found: `${wrong.length} of ${emails.length}; the nodes have ${held.map(({ length }) => length).join(', ')}`,
       holds: wrong.length === 0 && held.every(({ length }) => length > 0),
     };
   };
 }
 
-/** Runs clients, and lives of accounts whose history is checked, for as long as some work takes. */
+/** Runs HTTP load and a recorded account workload for the duration of `work`, and then checks the history. */
 export async function underLoad(
   { environment, seed, runName, scale, progress }: ProofContext,
   work: () => Promise<Pick<ProofResult, 'tried' | 'findings'>>,
@@ -73,17 +79,17 @@ export async function underLoad(
   const final = await readFinalState(testbed, { operations, atOnce: AT_ONCE });
   const { findings, objections, shown } = findingsOf(
     { operations, final, lagMsMax: LAG_MS_MAX },
-    { 'acknowledged writes that were lost': ['lost-write'], 'stale answers': ['dead-token-alive', 'generation-fell'] },
+    { 'acknowledged writes that were lost': ['lost-write'], 'stale reads': ['dead-token-alive', 'generation-fell'] },
   );
   const requests = shareOf(load, { from, to: machineClock.now() });
   const refused = load.answers.filter(({ ending }) => ending === 'refused').length;
   return {
-    tried: `${tried}, beside ${operations.length} operations and ${requests.asked} requests, of which ${requests.failed} failed`,
+    tried: `${tried}, during ${operations.length} operations and ${requests.asked} requests, of which ${requests.failed} failed`,
     findings: [
       ...own,
       ...answered(operations),
       ...findings,
-      none('right passwords and sessions that were refused', refused),
+      none('valid passwords and sessions that were rejected', refused),
     ],
     value: objections.length + refused,
     unit: 'objections',

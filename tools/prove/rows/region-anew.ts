@@ -1,4 +1,7 @@
-/** `region.anew`: a region is lost with all its volumes, leaves the ring, and comes back empty under the same addresses. */
+/**
+ * Scenario `region.anew`: a region loses all its volumes, is removed from the cluster, and is rebuilt with the same
+ * addresses.
+ */
 
 import { operate } from '../environment/commands.ts';
 import { brokenOf, none, type ProofRow } from '../proof-row.ts';
@@ -31,11 +34,11 @@ export const regionAnew: ProofRow = {
     const there = await answerTo(() => retryRequest(() => clientIn(services, region).login(account)));
     const findings = [
       replicas,
-      none('sign-ups that failed in the region that was left', Number(alone.ending !== 'served')),
-      none('sign-ins to that account that failed in the new region', Number(there.ending !== 'served')),
+      none('failed sign-ups in the surviving region', Number(alone.ending !== 'served')),
+      none('failed sign-ins to that account in the rebuilt region', Number(there.ending !== 'served')),
     ];
     return {
-      tried: `${region} erased, removed in ${removed} s, and added anew in ${added} s`,
+      tried: `${region} erased, removed in ${removed} s, and rebuilt in ${added} s`,
       ...brokenOf(findings),
       details: { removed, added },
     };

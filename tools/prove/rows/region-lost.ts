@@ -1,4 +1,7 @@
-/** `region.lost`: one region killed entirely; its users served by the other, before and after the fence, with a witness and without. */
+/**
+ * Scenario `region.lost`: kills a whole region. Its users fail over to the other region, with and without a fence and a
+ * witness.
+ */
 
 import { type ProofRow, scaled } from '../proof-row.ts';
 import { untilUnreachable } from '../ring/management.ts';
@@ -9,7 +12,7 @@ import { converged } from './convergence.ts';
 import { loadSafety } from './load-findings.ts';
 
 const BEFORE_MS = 5000;
-/** After the loss each client of the lost region fails once at least, and then goes to the other. */
+/** Each client of the lost region sees at least one failure before it fails over. */
 const FAILED_SHARE_MAX = 0.05;
 const FIRST_GOOD_MS_MAX = 5000;
 
@@ -34,7 +37,7 @@ export const regionLost: ProofRow = {
     const nodes = ring.nodes.filter(({ dataCentre }) => dataCentre === lost);
     const lostAt = machineClock.now();
     await Promise.all([...nodes.map((node) => ring.kill(node)), services.kill(lost)]);
-    progress('ring nodes notice the loss');
+    progress('waiting for Cassandra to detect the loss');
     await untilUnreachable(nodes, { by: ring.nodes.filter(({ dataCentre }) => dataCentre === left) });
     const cells: Cell[] = [];
     const tryAll = async (name: string) => cells.push(...(await tryCases(context, prepared, name)));
@@ -48,7 +51,7 @@ export const regionLost: ProofRow = {
     await tryAll('lost, witness, fenced');
     const within = { from: lostAt, to: machineClock.now() };
 
-    progress(`${lost} starts again`);
+    progress(`restarting ${lost}`);
     await Promise.all(nodes.map((node) => ring.start(node)));
     await ring.together();
     const after = await converged(context, { load, cells, prepared, within });
@@ -57,13 +60,13 @@ export const regionLost: ProofRow = {
     const all = shareOf(load, within);
     const firstGood = firstGoodAfter(load, { lost, lostAt });
     return {
-      tried: `all ring nodes and services of ${lost} killed under load, its clients sent on to ${left} by their first failure: ${cells.length} cells of the table`,
+      tried: `all Cassandra nodes and services of ${lost} killed under load; its clients fail over to ${left} after their first error: ${cells.length} matrix cells`,
       findings: [
         ...cellFindings(cells),
         ...regions.map((region) => loadSafety(load, within, { region, when: 'region lost' })),
         {
           kind: 'performance',
-          what: `first good answer to a client of ${lost}`,
+          what: `first successful response to a client of ${lost}`,
           found: `${Math.round(firstGood)} ms after the kill`,
           holds: firstGood <= FIRST_GOOD_MS_MAX,
         },

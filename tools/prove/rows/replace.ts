@@ -1,4 +1,4 @@
-/** `replace`: a node dies with its volume under load, and `picl-idp ring replace` gives it its rows again. */
+/** Scenario `replace`: a node loses its volume under load, and `picl-idp ring replace` streams its data back. */
 
 import { operate } from '../environment/commands.ts';
 import type { ProofRow } from '../proof-row.ts';
@@ -18,7 +18,7 @@ export const replace: ProofRow = {
       const seconds =
         (await operate(context, command, { stopAt: 'it is JOINING' })) + (await operate(context, command));
       return {
-        tried: `${lost.name} killed and erased, and replaced in ${seconds} s by a command that was stopped once`,
+        tried: `${lost.name} killed and erased, then replaced in ${seconds} s with one interruption`,
         findings: [await replicasOn(ring.nodes.filter(({ dataCentre }) => dataCentre === lost.dataCentre))],
       };
     });

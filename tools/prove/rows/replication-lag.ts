@@ -1,4 +1,4 @@
-/** `replication.lag`: a row written each way, read in the other region. */
+/** Scenario `replication.lag`: measures the lag of plain writes and LWTs between the regions, in both directions. */
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import type { ProofContext, ProofRow } from '../proof-row.ts';
@@ -13,7 +13,7 @@ import { percentilesOf, percentilesText } from './percentiles.ts';
 const SESSIONS_EACH_WAY = 5000;
 const CLAIMS_EACH_WAY = 250;
 const AT_ONCE = 4;
-/** What Netflix asked of a million records between two regions; here without an ocean between them. */
+/** The bound that Netflix used for a million records across two regions. This test has no WAN latency. */
 const LIMIT_MS = 500;
 
 export const replicationLag: ProofRow = {
@@ -45,13 +45,13 @@ export const replicationLag: ProofRow = {
       findings: [
         {
           kind: 'safety',
-          what: 'each session was read there',
+          what: 'lag of sessions',
           found: percentilesText(ofPlain),
           holds: plain.length === 2 * sessions,
         },
         {
           kind: 'performance',
-          what: 'each password was read there',
+          what: 'lag of password changes',
           found: percentilesText(ofDecided),
           holds: decided.length > claims,
         },

@@ -1,4 +1,4 @@
-/** `restore.node`: one node goes back to its backup under load, and has all that came after before it answers. */
+/** Scenario `restore.node`: restores one node from backup under load. The node must catch up before it serves reads. */
 
 import { operate } from '../environment/commands.ts';
 import { none, type ProofRow } from '../proof-row.ts';
@@ -22,14 +22,14 @@ export const restoreNode: ProofRow = {
       const views = await Promise.all(ring.nodes.filter((other) => other !== node).map(stateOf));
       const findings = [
         none(
-          'nodes that would have asked it during its repair',
+          'peers that saw the node as up during its repair',
           views.filter(({ LiveNodes }) => LiveNodes.includes(node.address)).length,
         ),
-        none('ports at which it took clients then', Number((await stateOf(node)).NativeTransportRunning)),
+        none('CQL ports open on the node during its repair', Number((await stateOf(node)).NativeTransportRunning)),
         await replicasOn(ring.nodes.filter(({ dataCentre }) => dataCentre === node.dataCentre)),
       ];
       const seconds = before + (await operate(context, command));
-      return { tried: `${node.name} restored in ${seconds} s by a command that was stopped once`, findings };
+      return { tried: `${node.name} restored in ${seconds} s with one interruption`, findings };
     });
   },
 };

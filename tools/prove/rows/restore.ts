@@ -1,4 +1,7 @@
-/** `restore`: after a mistake the whole ring goes back to its backups, and nothing that has ended lives again, not for a moment. */
+/**
+ * Scenario `restore`: restores the whole cluster after an accidental TRUNCATE. Revoked credentials must never become
+ * valid, even briefly.
+ */
 
 import { SERVICE_ERRORS } from '../../../app/accounts/service-errors.ts';
 import type { AccountsClient } from '../../../app/client/client.ts';
@@ -12,7 +15,7 @@ import { machineClock } from '../workload/testbed.ts';
 import { restingAccounts } from './moving-rows.ts';
 
 const HOUSEHOLDS = 10;
-/** Slower than one client may have refusals confirmed. */
+/** Stays below the per-client limit on confirmation reads. */
 const THIEF_EVERY_MS = 1000;
 
 type Household = Awaited<ReturnType<typeof makeHousehold>>;
@@ -35,7 +38,7 @@ export const restore: ProofRow = {
           await makeHousehold(services, clientIn(services, regions[number % 2] ?? ''), `${runName}-${number}`),
         );
     });
-    // The backup has other passwords of the ring's roles, too.
+    // Rotate the Cassandra role passwords, so that the backup has outdated ones.
     await operate(context, 'keys renew --passwords');
     await operate(context, 'cluster init', { beside });
     for (const household of households) await endThings(household);
@@ -48,10 +51,10 @@ export const restore: ProofRow = {
     const { seconds, init } = await restoreWithStops(context, backup).finally(thief.stop);
     const findings: Finding[] = [
       none(
-        `of ${thief.tries.length} tries during the restore with what had ended, served`,
+        `requests with revoked credentials that succeeded during the restore, out of ${thief.tries.length}`,
         thief.tries.filter(Boolean).length,
       ),
-      { kind: 'safety', what: 'cluster init on the half restored ring', found: init, holds: init === 'refused' },
+      { kind: 'safety', what: 'cluster init on the partly restored cluster', found: init, holds: init === 'refused' },
       await replicasOn(ring.nodes.filter(({ dataCentre }) => dataCentre === regions[0])),
       await replicasOn(beside),
     ];
@@ -63,7 +66,7 @@ export const restore: ProofRow = {
     const witnessRemoved = await operate(context, `ring remove --node ${ring.witness.name} --yes`, { beside });
     await ring.erase(ring.witness);
     return {
-      tried: `all accounts truncated, and seven nodes restored in ${seconds} s by a command that was stopped twice; ${households.length} of each kind ended since`,
+      tried: `all accounts truncated, then seven nodes restored in ${seconds} s with two interruptions; ${households.length} changes of each kind since the backup`,
       ...brokenOf(findings),
       details: { seconds, witnessAdded, witnessRemoved },
     };
@@ -74,7 +77,7 @@ async function restoreWithStops(context: ProofContext, backup: string) {
   const beside = [context.environment.ring.witness];
   const command = `ring restore --all --backup ${backup} --yes`;
   let seconds = 0;
-  for (const stopAt of ['closed to services: waits', 'the operator logs in: done'])
+  for (const stopAt of ['start the restored nodes: waiting', 'log in as operator: done'])
     seconds += await operate(context, command, { beside, stopAt });
   const init = await operate(context, 'cluster init', { beside }).then(
     () => 'opened it',
@@ -83,7 +86,7 @@ async function restoreWithStops(context: ProofContext, backup: string) {
   return { seconds: seconds + (await operate(context, command, { beside })), init };
 }
 
-/** An account for each thing that happens after the backup. */
+/** Creates one account for each kind of change that follows the backup. */
 async function makeHousehold(services: Services, client: AccountsClient, key: string) {
   const account = (name: string) => makeAccount(client, `${name}-${key}@example.org`);
   return {
@@ -105,9 +108,9 @@ async function endThings({ client, signedOut, changed, deleted, verified }: Hous
   await retryRequest(() => client.verifyEmail(verified));
 }
 
-/** Somebody who has what was ended, and tries it again and again. */
+/** Simulates an attacker who keeps retrying revoked credentials. */
 function startThief(households: readonly Household[]) {
-  /** Whether each was served. */
+  /** Whether each attempt succeeded. */
   const tries: boolean[] = [];
   let goesOn = true;
   const trying = households.slice(0, 2).map(async ({ client, signedOut, changed, deleted }) => {
@@ -132,7 +135,7 @@ function startThief(households: readonly Household[]) {
   return { tries, stop };
 }
 
-/** @returns by what must not be, whether it is not. */
+/** @returns a map from each kind of violation to true if it did not occur. */
 async function lookAt(
   { client, steady, signedOut, changed, deleted, verified }: Household,
   { services, highest, context }: { services: Services; highest: number; context: ProofContext },
@@ -143,20 +146,22 @@ async function lookAt(
     (await answerTo(() => retryRequest(() => client.emailStatus(sessionToken)))).errno ===
     SERVICE_ERRORS.INVALID_TOKEN.errno;
   const looks = {
-    'untouched accounts that do not open': (await login(steady)).ending === 'served',
-    'sessions that live': (await hasEnded(steady)) && (await hasEnded(signedOut)) && (await hasEnded(changed)),
-    'deleted accounts that are back': (await login(deleted)).errno === SERVICE_ERRORS.UNKNOWN_ACCOUNT.errno,
-    'replaced passwords that are not answered "must be reset"':
+    'unchanged accounts that cannot sign in': (await login(steady)).ending === 'served',
+    'sessions that are still valid':
+      (await hasEnded(steady)) && (await hasEnded(signedOut)) && (await hasEnded(changed)),
+    'deleted accounts that reappeared': (await login(deleted)).errno === SERVICE_ERRORS.UNKNOWN_ACCOUNT.errno,
+    'replaced passwords that do not return "must be reset"':
       (await login(changed)).errno === SERVICE_ERRORS.ACCOUNT_MUST_BE_RESET.errno,
-    'verifications that were taken back': (await login(verified)).value?.verified === true,
+    'verifications that were undone': (await login(verified)).value?.verified === true,
   };
   const { forgotToken, code } = await mailForgotten(services, client, changed.email);
   const accountResetToken = await client.verifyForgotCode(forgotToken, code);
   await client.resetAccount({ email: changed.email, newPassword: NEXT_PASSWORD, accountResetToken });
   return {
     ...looks,
-    'owners who did not get in by a reset': (await login(changed, NEXT_PASSWORD)).ending === 'served',
-    'generations after it that are not above all of before': (await generationOf(changed.email, context)) > highest,
+    'users who could not sign in after a password reset': (await login(changed, NEXT_PASSWORD)).ending === 'served',
+    'generations after a reset that do not exceed all earlier ones':
+      (await generationOf(changed.email, context)) > highest,
   };
 }
 

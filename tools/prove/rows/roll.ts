@@ -1,4 +1,4 @@
-/** `roll`: every ring node restarted under load, as `picl-idp ring roll` does it. */
+/** Scenario `roll`: a rolling restart of all Cassandra nodes under load, using `picl-idp ring roll`. */
 
 import { rollAndPrint } from '../../../operator/ring/roll/command.ts';
 import { none, type ProofRow, scaled } from '../proof-row.ts';
@@ -17,7 +17,7 @@ export const roll: ProofRow = {
     const load = await startLoad(await environment.services(), { regions, name: runName });
     await machineClock.pause(scaled(BEFORE_MS, scale, { atLeast: 1000 }));
     const from = machineClock.now();
-    // One of each region at least.
+    // At least one node per region.
     const nodes = regions.flatMap((region) => {
       const own = ring.nodes.filter(({ dataCentre }) => dataCentre === region);
       return own.slice(0, scaled(own.length, scale, { atLeast: 1 }));
@@ -36,7 +36,7 @@ export const roll: ProofRow = {
     const all = shareOf(load, within);
     const seconds = Math.round((within.to - within.from) / 1000);
     return {
-      tried: `${nodes.length} ring nodes restarted one after the other, under load in both regions, in ${seconds} s`,
+      tried: `rolling restart of ${nodes.length} Cassandra nodes in ${seconds} s, with load in both regions`,
       findings: [
         none('nodes that were not restarted', nodes.filter(({ name }) => before.get(name) === after.get(name)).length),
         ...regions.flatMap((region) => loadFindings(load, within, { region, when: 'roll' })),

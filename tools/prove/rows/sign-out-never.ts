@@ -1,4 +1,7 @@
-/** `sign-out.never`: a client that hops regions right after sign-up, login and password change is never wrongly refused. */
+/**
+ * Scenario `sign-out.never`: a client that switches regions right after a sign-up, login or password change must never
+ * be wrongly rejected.
+ */
 
 import type { AccountsClient } from '../../../app/client/client.ts';
 import { eachOf } from '../../../app/platform/each-of.ts';
@@ -14,29 +17,32 @@ const HOPPERS = 300;
 const HOPPERS_AT_ONCE = 4;
 const PASSWORD = 'the first password';
 const NEXT_PASSWORD = 'the next password';
-/** A revoked token is looked at for so long; one that is taken for longer is taken for good. */
+/** A revoked token that is still accepted after this time counts as never revoked. */
 const REVOKED_MS_MAX = 60_000;
 const BETWEEN_LOOKS_MS = 5;
-/** What was revoked may be taken while the lag lasts: twice the longest that was measured beside it, since the two are not the same write. */
+/**
+ * A revoked credential may be accepted during the replication lag. The lag is sampled on other writes, so allow twice
+ * its maximum.
+ */
 const LAG_FACTOR = 2;
-/** And a request waits for its turn before it reads. */
+/** Allowance for request queuing. */
 const SLACK_MS = 100;
 /**
- * Of a thousand requests so many may be answered 503, and three in any case: here both regions share one machine, and a conditional write
- * that waits for its turn too long is given up.
+ * Tolerated 503s per thousand requests, with a floor of three. Both regions share one host here, so an LWT can time out
+ * while queued.
  */
 const UNAVAILABLE_PER_THOUSAND_MAX = 2;
 const UNAVAILABLE_MAX = 3;
-/** Between two samples of the lag. */
+/** Interval between lag samples. */
 const LAG_EVERY_MS = 100;
 
-/** What was seen of all hoppers. */
+/** Observations from all clients. */
 interface Seen {
-  /** Answers that were wrong, in words. */
+  /** Descriptions of wrong responses. */
   readonly wrong: string[];
-  /** How often each hop was looked at. */
+  /** Number of checks per kind of region switch. */
   readonly hops: Map<string, number>;
-  /** ms after its revocation was acknowledged that each revoked token or password was last taken; 0 for never. */
+  /** For each revoked credential, the ms from revocation until it was last accepted; 0 if never. */
   readonly revoked: number[];
   unavailable: number;
 }
@@ -55,14 +61,14 @@ export const signOutNever: ProofRow = {
       const [from = '', to = ''] = number % 2 === 0 ? environment.regions : environment.regions.toReversed();
       return hop({ services, from, to, email: `${runName}-${number}@example.org`, seen: into });
     };
-    // Java and Node run code several times slower at its first use, and all at once here: of these two, only wrong answers count.
+    // Warm up the JIT compilers with two clients. Only their wrong responses count.
     for (const number of [hoppers, hoppers + 1]) await hopOf(number, { ...seen, hops: new Map(), revoked: [] });
     const sampling = sampleLag(context);
     let hopped = 0;
     await eachOf(Array(hoppers).keys(), { atOnce: scaled(HOPPERS_AT_ONCE, scale, { atLeast: 1 }) }, async (number) => {
       await hopOf(number, seen);
       hopped += 1;
-      progress(`${hopped} of ${hoppers} clients hopped`);
+      progress(`${hopped} of ${hoppers} clients switched regions`);
     });
     const lag = percentilesOf(await sampling.stop());
     const revoked = percentilesOf(seen.revoked);
@@ -71,9 +77,9 @@ export const signOutNever: ProofRow = {
     const hops = [...seen.hops.values()].reduce((sum, count) => sum + count, 0);
     const unavailableMax = Math.max(UNAVAILABLE_MAX, Math.floor((hops * UNAVAILABLE_PER_THOUSAND_MAX) / 1000));
     return {
-      tried: `${hoppers} clients, each ${hops / hoppers} times in the other region at once after sign-up, login, password change, sign-out`,
+      tried: `${hoppers} clients, each with ${hops / hoppers} requests to the other region right after sign-up, login, password change or sign-out`,
       findings: [
-        none('valid tokens called invalid, and right passwords called wrong', seen.wrong.length),
+        none('valid tokens and passwords that were rejected', seen.wrong.length),
         none(
           'revoked tokens and passwords that were never rejected',
           seen.revoked.filter((ms) => ms >= REVOKED_MS_MAX).length,
@@ -86,19 +92,19 @@ export const signOutNever: ProofRow = {
         },
         {
           kind: 'performance',
-          what: `requests that were answered 503, or not at all, at most ${unavailableMax}`,
+          what: `requests with a 503 or no response (at most ${unavailableMax})`,
           found: String(seen.unavailable),
           holds: seen.unavailable <= unavailableMax,
         },
         {
           kind: 'performance',
-          what: `revoked tokens and passwords taken later than ${Math.ceil(takenMsMax)} ms, where the lag is ${percentilesText(lag)}`,
-          found: `${tooLate}; last taken ${percentilesText(revoked)}`,
+          what: `revoked tokens and passwords accepted after more than ${Math.ceil(takenMsMax)} ms, with a lag of ${percentilesText(lag)}`,
+          found: `${tooLate}; last accepted ${percentilesText(revoked)}`,
           holds: tooLate === 0,
         },
       ],
       value: seen.wrong.length + tooLate,
-      unit: 'wrong answers',
+      unit: 'wrong responses',
       limit: hops,
       details: {
         hops: Object.fromEntries(seen.hops),
@@ -175,11 +181,14 @@ async function changePassword(
     newPassword: NEXT_PASSWORD,
     sessionToken,
   });
-  if (changed === undefined) throw new Error('a password change that asked for a session got none');
+  if (changed === undefined) throw new Error('the password change did not return the requested session');
   return changed.sessionToken;
 }
 
-/** Asks until it is refused. @returns ms after the first question that the last request which was served was asked; 0 when none was */
+/**
+ * Repeats a request until it is rejected. @returns the ms until the last successful request was sent; 0 if none
+ * succeeded.
+ */
 async function lastTaken(ask: () => Promise<unknown>): Promise<number> {
   const from = machineClock.now();
   let last = 0;
@@ -192,7 +201,7 @@ async function lastTaken(ask: () => Promise<unknown>): Promise<number> {
   }
 }
 
-/** Measures the lag beside the hops, both ways in turn. */
+/** Samples the replication lag in the background, alternating directions. */
 function sampleLag({ environment, seed }: ProofContext): { stop(): Promise<readonly number[]> } {
   const lags: number[] = [];
   const random = createRandom(seed);

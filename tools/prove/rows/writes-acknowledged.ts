@@ -1,4 +1,7 @@
-/** `writes.acknowledged`: a history of creates, verifications, password sets, token births and deaths while nodes are killed, checked. */
+/**
+ * Scenario `writes.acknowledged`: records account and token operations while nodes are killed, and checks the history
+ * for consistency.
+ */
 
 import { type ProofRow, scaled } from '../proof-row.ts';
 import { runLives } from '../workload/lives.ts';
@@ -7,7 +10,7 @@ import { answered, countsOf, findingsOf, runWhileKilling } from './history-row.t
 const SECONDS = 600;
 const ACCOUNTS_AT_ONCE = 30;
 const ACCOUNTS_AT_ONCE_SMALL = 2;
-/** However long nodes take to come back. */
+/** Hard limit, in case nodes recover slowly. */
 const MINUTES_MAX = 90;
 
 export const writesAcknowledged: ProofRow = {
@@ -31,15 +34,15 @@ export const writesAcknowledged: ProofRow = {
     );
     const { findings, objections, shown } = findingsOf(history, {
       'acknowledged writes that were lost': ['lost-write'],
-      'dead tokens that are alive after convergence': ['dead-token-alive'],
-      'generations that fell': ['generation-fell'],
-      'accounts with fields of two password sets': ['mixed-password'],
-      'passwords set twice over one': ['password-set-twice'],
+      'revoked tokens that are valid after convergence': ['dead-token-alive'],
+      'generations that decreased': ['generation-fell'],
+      'accounts with fields from two password changes': ['mixed-password'],
+      'password changes that both succeeded on one generation': ['password-set-twice'],
       'one-time tokens used twice in a region': ['token-used-twice'],
     });
     const { length } = history.operations;
     return {
-      tried: `${length} operations from both regions at once on ${emailsOf(history.operations)} e-mails, ${kills} nodes killed`,
+      tried: `${length} concurrent operations from both regions on ${emailsOf(history.operations)} emails, ${kills} nodes killed`,
       findings: [...answered(history.operations), ...findings],
       value: objections.length,
       unit: 'objections',

@@ -1,4 +1,7 @@
-/** `years`: ten years in half an hour. Rows expire, nodes miss writes and are lost, keys are renewed, and the data model holds at the end. */
+/**
+ * Scenario `years`: simulates ten years in half an hour, with expiring rows, missed writes, lost nodes and key
+ * rotation, and then checks the data.
+ */
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import { catchUnavailable } from '../../../app/storage/cassandra/decision.ts';
@@ -27,11 +30,11 @@ const DAY_SECONDS = 86_400;
 const OF_EACH_FATE = 10;
 const AT_ONCE = 8;
 const LAG_MS_MAX = 30_000;
-/** People come, and janitors take a step. */
+/** Interval between rounds of user activity and janitor batches. */
 const ROUND_MS = 5000;
 const STEP_ROWS = 100;
 
-/** How long so many seconds of a real ring last here, in ms. */
+/** Converts production seconds to simulated ms. */
 const shortened = (seconds: number) => (seconds * YEAR_MS) / (365 * DAY_SECONDS);
 const GRACE_SECONDS = Math.ceil(shortened(10 * DAY_SECONDS) / 1000);
 
@@ -41,9 +44,9 @@ interface World {
   readonly cohorts: { readonly madeAt: number; readonly members: readonly Member[] }[];
   readonly ended: Member[];
   readonly stores: readonly Store[];
-  /** On the storage node. */
+  /** Each user's uid on the storage node. */
   readonly numbers: Map<Member, number | undefined>;
-  /** A key fetch token of each, which is used up while a node is away. */
+  /** Each user's key fetch token, which is consumed while a node is down. */
   readonly tokens: Map<Member, string>;
 }
 
@@ -84,12 +87,12 @@ export const years: ProofRow = {
       }
       for (const { client, store } of regions.slice(0, 1)) await walkOnce(createJanitor(client, store), context);
       const findings = [
-        none('ended sessions that lived at the end of any year', returned),
+        none('revoked sessions that were valid at the end of any year', returned),
         ...(await lookBack(world, context)),
         ...(await lookAtBelongings(world)),
       ];
       return {
-        tried: `${count} years of ${YEAR_MS / 1000} s: in each a node missed all ends and another one was lost; certificates renewed every second year, passwords every third`,
+        tried: `${count} years of ${YEAR_MS / 1000} s, each with one node missing all revocations and another node lost; certificates rotated every 2 years, passwords every 3`,
         ...brokenOf(findings),
         details: { operations: world.recorder.operations.length },
       };
@@ -114,7 +117,7 @@ async function liveYear(
     const own = stores.find((store) => store === member.person.region.store);
     if (own !== undefined) numbers.set(member, await giveBelongings(member, own));
   });
-  // Last of all: the month that they live is some seconds here.
+  // Create the tokens last, because their one-month TTL is only seconds here.
   await eachOf(members, { atOnce: AT_ONCE }, async (member) => {
     tokens.set(member, await openToken(member.person, member.account, 'keyFetchToken'));
   });
@@ -129,11 +132,11 @@ async function liveYear(
   for (const keyspace of ['picl', 'picl_claims']) await Promise.all(awake.map((node) => compact(node, keyspace)));
   await Promise.all([comeBack(sleeper), ...awake.map(keepHints)]);
   await ring.together();
-  // The worst one to lose: of its region only one node is left that knows of the ends.
+  // The worst case: this leaves only one node in the region that has the revocations.
   const lost = testbed.random.pick(awake.filter(({ dataCentre }) => dataCentre === sleeper.dataCentre));
   await ring.erase(lost);
   await operate(context, `ring replace --node ${lost.name} --yes`);
-  // A round takes longer than three of these days: each node has one a year.
+  // A repair takes longer than three simulated days, so schedule one per node and year.
   await Promise.all(ring.nodes.map((node) => scheduleRepairs(node, `${YEAR_MS / 1000}s`)));
   if (year % 2 === 0) {
     await renewCertificates(ring.description);
@@ -143,25 +146,28 @@ async function liveYear(
 }
 
 function janitorsStep() {
-  // By this clock an ended account is old enough after its shortened days.
+  // Shift the janitor's clock, so that a deleted account can be purged after the scaled retention.
   const now = Date.now() + 1000 * ENDED_ACCOUNT_SECONDS - shortened(ENDED_ACCOUNT_SECONDS);
   return { now, rowsMax: STEP_ROWS, sessionIdleMs: SESSION_IDLE_MS, deadRowsRetentionMs: 0, eventsRetentionMs: 0 };
 }
 
 /**
- * One walk of a janitor while all nodes answer. A real one takes days at most. Those of these years met a node that was away half of the time, and
- * take years on a ring that other rows have filled.
+ * Runs one full janitor scan with all nodes up. In production a scan takes days at most. The background scans here
+ * often find a node down, and take simulated years on a cluster that other scenarios have filled.
  */
 async function walkOnce(step: ReturnType<typeof createJanitor>, { environment }: ProofContext): Promise<void> {
   const [row] = await environment
     .operatorIn(environment.regions[0])
     .execute('SELECT count(*) FROM picl_claims.accounts');
-  // It begins anywhere, and one step ends at the last row.
+  // Two extra batches cover the random start and the wraparound.
   for (let left = Number(row?.['count']) + 2 * STEP_ROWS; left > 0; left -= STEP_ROWS)
     await withRetries(() => step(janitorsStep()));
 }
 
-/** Those of a region who come often do so, and its janitor goes round. @returns what ends it. */
+/**
+ * Starts a region's background activity: touching active sessions and running the janitor. @returns a function that
+ * stops it.
+ */
 function startEverydayLife({ name, store }: { name: string; store: Store }, { cohorts }: World): () => Promise<void> {
   let goesOn = true;
   const live = async () => {
@@ -180,7 +186,7 @@ function startEverydayLife({ name, store }: { name: string; store: Store }, { co
   };
 }
 
-/** Each session is asked for in every region. */
+/** Counts valid sessions, once per region. */
 async function countUsable(members: readonly Member[], testbed: Testbed): Promise<number> {
   let usable = 0;
   for (const region of testbed.regions)
@@ -205,11 +211,15 @@ async function lookBack(
   const regulars = olderThan(0).filter(({ fate }) => fate === 'comes often');
   const past = olderThan(DEAD_SECONDS + SESSION_SECONDS).filter(({ fate }) => fate !== 'comes often');
   const gone = past.filter((member) => member.fate === 'leaves' && ended.includes(member));
-  // The checker knows of no expiry, and is given the accounts alone.
+  // The checker does not model TTLs, so pass only the account operations.
   const operations = recorder.operations.filter((one) => 'email' in one);
   const final = await readFinalState(testbed, { operations, atOnce: AT_ONCE });
   const promises = {
-    'accounts that were lost, came back, or have another password': ['lost-write', 'duplicate-claim', 'mixed-password'],
+    'accounts that were lost, reappeared, or have the wrong password': [
+      'lost-write',
+      'duplicate-claim',
+      'mixed-password',
+    ],
   } as const;
   const rounds = await operator.execute(
     'SELECT repair_start_ts, repair_finish_ts FROM system_distributed.auto_repair_history',
@@ -219,24 +229,29 @@ async function lookBack(
     ...answered(recorder.operations),
     ...findingsOf({ operations, final, lagMsMax: LAG_MS_MAX }, promises).findings,
     none(
-      `of ${regulars.length} sessions in use, lost in a region`,
+      `active sessions lost in a region, out of ${regulars.length}`,
       testbed.regions.length * regulars.length - (await countUsable(regulars, testbed)),
     ),
     none(
-      `of ${past.length} sessions past every lifetime, rows that are left`,
+      `expired sessions that still have a row, out of ${past.length}`,
       await rowsOf(
         'SELECT stored_id FROM picl.sessions WHERE stored_id = ?',
         past.map(({ session }) => session),
       ),
     ),
     none(
-      `of ${gone.length} people who left, addresses that are left`,
+      `deleted users whose email is still stored, out of ${gone.length}`,
       await rowsOf(
         'SELECT uid FROM picl_claims.accounts WHERE normalized_email = ?',
         gone.map(({ account }) => account.normalizedEmail),
       ),
     ),
-    { kind: 'safety', what: 'nodes whose last scheduled repair has ended', found: String(repairs), holds: repairs > 0 },
+    {
+      kind: 'safety',
+      what: 'nodes whose last scheduled repair has finished',
+      found: String(repairs),
+      holds: repairs > 0,
+    },
   ];
 }
 
@@ -253,8 +268,8 @@ async function lookAtBelongings({ stores, numbers, tokens, ended }: World): Prom
       if (await withRetries(() => isTokenUsable(looker, 'keyFetchToken', tokens.get(member) ?? ''))) wrong.tokens += 1;
     });
   return [
-    none(`of ${numbers.size} places on a storage node, lost or given twice`, wrong.numbers),
-    none('devices in use that were lost, and signed out ones that are listed', wrong.devices),
+    none(`storage node uids that were lost or duplicated, out of ${numbers.size}`, wrong.numbers),
+    none('active devices that were lost, and signed-out devices that are still listed', wrong.devices),
     none('used tokens that can be used again', wrong.tokens),
   ];
 }

@@ -1,4 +1,7 @@
-/** `zombie`: ring nodes that were away past hints, the grace of tombstones and the end of every clock come back, and nothing that was ended does. */
+/**
+ * Scenario `zombie`: nodes return after an outage longer than the hint window, `gc_grace_seconds` and all TTLs. Deleted
+ * data must not be resurrected.
+ */
 
 import { dataCentresClause } from '../../../app/operator/cluster/replication.ts';
 import { eachOf } from '../../../app/platform/each-of.ts';
@@ -36,7 +39,10 @@ const READS_AT_ONCE = 16;
 const GRACE_SECONDS = 1;
 const LAG_MS_MAX = 30_000;
 const KEYSPACES = ['picl', 'picl_claims'];
-/** A table of its own, in which rows are removed as naive stores do it: so that it shows whether the grace is over. */
+/**
+ * A control keyspace that uses plain DELETEs. Its rows must reappear, which shows that the tombstones were really
+ * purged.
+ */
 const CONTROL = 'prove_control';
 const CONTROL_ROWS = 50;
 
@@ -52,12 +58,12 @@ export const zombie: ProofRow = {
     const accounts = scaled(ACCOUNTS, scale, { atLeast: 16 });
     const people = populate(testbed, { accounts, name: runName, shortClocks: environment.shortClocks });
     const control = await makeControl(ring, operator);
-    progress('accounts, sessions and tokens are made');
+    progress('creating accounts, sessions and tokens');
     await people.begin();
 
-    // What a node missed while it was busy would be missing there for good, and nothing could return from it.
+    // Every replica must have the rows first; otherwise there would be nothing to resurrect.
     await hintsDelivered(ring, progress);
-    // One sleeper in each region: whatever a quorum reads may have come from one.
+    // Stop one node per region, so that a quorum in either region can include a stale replica.
     const sleepers = regions.map((region) => random.pick(ring.nodes.filter(({ dataCentre }) => dataCentre === region)));
     const awake = ring.nodes.filter((node) => !sleepers.includes(node));
     await Promise.all(sleepers.map((node) => ring.stop(node)));
@@ -65,44 +71,44 @@ export const zombie: ProofRow = {
     let forgottenEarly = 0;
     try {
       await Promise.all(awake.map(forgetHints));
-      progress('they are ended while two nodes sleep');
+      progress('deleting and revoking while two nodes are down');
       await people.end();
       await control.end();
       forgottenEarly = await people.forget();
       await Promise.all(awake.map(forgetHints));
       await machineClock.pause(2000 * GRACE_SECONDS + LONGEST_MS);
       for (const keyspace of [...KEYSPACES, CONTROL]) {
-        progress(`tombstones of ${keyspace} are purged`);
+        progress(`purging tombstones in ${keyspace}`);
         await Promise.all(awake.map((node) => compact(node, keyspace)));
       }
     } finally {
       await graces.restore();
       await Promise.all(awake.map(keepHints));
     }
-    progress('the sleepers come back');
+    progress('restarting the stale nodes');
     await Promise.all(sleepers.map((node) => ring.start(node)));
     await ring.together();
 
     const read = await readWithSleepers(context, { testbed, awake, operations: people.operations });
-    progress('the deleted accounts are forgotten');
+    progress('purging deleted accounts');
     const forgotten = await people.forget();
     const findings = [
       ...read,
-      ...(await readEnd(testbed, { operations: people.operations, when: 'after the deleted accounts were forgotten' })),
-      none('rows of deleted accounts that went while a replica had missed the end', forgottenEarly),
-      none('rows of deleted accounts that stayed when all had it', people.deleted().length - forgotten),
+      ...(await readEnd(testbed, { operations: people.operations, when: 'after deleted accounts were purged' })),
+      none('deleted accounts that were purged while a replica had missed the deletion', forgottenEarly),
+      none('deleted accounts that were not purged once all replicas were up', people.deleted().length - forgotten),
     ];
     const returned = await control.returned();
     await control.drop();
     const broken = findings.reduce((sum, { found }) => sum + Number.parseInt(found, 10), 0);
     return {
-      tried: `${accounts} accounts with sessions and tokens, ended while one node of each region slept past hints, the grace of tombstones and the expiry of all that an end writes; read with and without a third node awake`,
+      tried: `${accounts} accounts with sessions and tokens, deleted or revoked while one node per region was down past hints, tombstone grace and TTLs; read with and without the third node`,
       findings: [
         ...answered(people.operations),
         ...findings,
         {
           kind: 'safety',
-          what: 'rows that were removed by tombstones alone, as a control, and came back',
+          what: 'control rows, deleted only by tombstones, that reappeared',
           found: `${returned} of ${CONTROL_ROWS}`,
           holds: returned > 0,
         },
@@ -120,7 +126,10 @@ interface PopulateOptions extends Pick<ProofEnvironment, 'shortClocks'> {
   readonly name: string;
 }
 
-/** Makes groups of four accounts: one deleted, one with a new password, one with its tokens ended one by one, and one unchanged. */
+/**
+ * Creates accounts in groups of four: one is deleted, one gets a new password, one has its tokens revoked, and one is
+ * unchanged.
+ */
 function populate(testbed: Testbed, { accounts, name, shortClocks }: PopulateOptions) {
   const recorder = createRecorder(testbed.clock, name);
   const lives: { person: Person; account: Parameters<typeof openSession>[1]; sessions: string[]; token: string }[] = [];
@@ -129,13 +138,13 @@ function populate(testbed: Testbed, { accounts, name, shortClocks }: PopulateOpt
   return {
     operations: recorder.operations as readonly Operation[],
     deleted,
-    /** Forgets the deleted accounts as janitors do when no backup has them any more. @returns how many are gone */
+    /** Purges the deleted accounts, as the janitor does after the backup retention. @returns how many were purged. */
     forget: async () => {
       const now = Date.now() + 2000 * ENDED_ACCOUNT_SECONDS;
       let gone = 0;
       await eachOf(deleted(), { atOnce: AT_ONCE }, async ({ person, account: { normalizedEmail } }) => {
         const { client } = await shortClocks(person.region.name);
-        // Refused while a replica is away.
+        // Fails while a replica is down.
         if ((await catchUnavailable(forgetEndedAccount(client, { normalizedEmail, now }))) === true) gone += 1;
       });
       return gone;
@@ -155,7 +164,8 @@ function populate(testbed: Testbed, { accounts, name, shortClocks }: PopulateOpt
       }),
     end: async () => {
       await eachOf(lives.entries(), { atOnce: AT_ONCE }, async ([number, { person, account, sessions, token }]) => {
-        // What this writes has expired when the sleepers come back. Sessions and tokens expire themselves, before their marks do; an account does not.
+        // Delete with scaled TTLs, which expire before the stale nodes return. Only accounts need this: sessions and
+        // tokens expire before their revocation markers.
         const { store } = await shortClocks(person.region.name);
         if (number % 4 === 0) await deleteAccount({ ...person, region: { ...person.region, store } }, account);
         if (number % 4 === 1) await setPassword(person, account);
@@ -167,14 +177,14 @@ function populate(testbed: Testbed, { accounts, name, shortClocks }: PopulateOpt
   };
 }
 
-/** Reads everything while a quorum needs the sleepers, and once more when all are awake. */
+/** Reads everything twice: while every quorum must include a stale node, and with all nodes up. */
 async function readWithSleepers(
   { environment: { ring, regions }, progress }: ProofContext,
   { testbed, awake, operations }: { testbed: Testbed; awake: readonly RingNode[]; operations: readonly Operation[] },
 ): Promise<readonly Finding[]> {
   const third = regions.flatMap((region) => awake.filter(({ dataCentre }) => dataCentre === region).slice(0, 1));
   const read = (when: string) => {
-    progress(`everything is read ${when}`);
+    progress(`reading all data ${when}`);
     return readEnd(testbed, { operations, when });
   };
   const readAlone = async () => {
@@ -202,7 +212,7 @@ async function readEnd(
   return findings.map((finding) => ({ ...finding, what: `${finding.what} (${when})` }));
 }
 
-/** Rows that a naive store would delete. */
+/** Creates the control rows. */
 async function makeControl(ring: Ring, operator: Operator) {
   const replicas = ring.description.regions.map(({ name, replicationFactor }) => [name, replicationFactor] as const);
   await changeSchema(ring.description, [

@@ -1,4 +1,4 @@
-/** Clients of the services in a given region, and the outcomes of their requests. */
+/** HTTP clients for the test services, and helpers that classify and retry their requests. */
 
 import { randomBytes } from 'node:crypto';
 import { type AccountsClient, createAccountsClient } from '../../../app/client/client.ts';
@@ -14,15 +14,15 @@ const REQUEST_MS_MAX = 15_000;
 const ERRNO_UNAVAILABLE = 201;
 const ERRNO_EXISTS = 101;
 
-/** The outcome of a request: `unavailable` is a 503, `unreachable` no answer at all. */
+/** The outcome of a request. `unavailable` is a 503, and `unreachable` is no response. */
 export type Ending = 'served' | 'refused' | 'unavailable' | 'unreachable';
 
 export interface Answered<Value> {
   readonly ending: Ending;
-  /** Of what was refused. */
+  /** The errno of an error response. */
   readonly errno: number | undefined;
   readonly value: Value | undefined;
-  /** From the question to its answer. */
+  /** Latency. */
   readonly ms: number;
   readonly askedAt: number;
 }
@@ -32,7 +32,7 @@ export function clientIn(services: Pick<Services, 'urlOf'>, region: string): Acc
   return clientOf(() => services.urlOf(region));
 }
 
-/** The same, of a client that may go elsewhere between two requests. @param urlNow where the next request goes */
+/** Creates a client that can switch regions between requests. @param urlNow returns the URL for the next request. */
 export function clientOf(urlNow: () => string): AccountsClient {
   return createAccountsClient({
     url: PUBLIC_URL,
@@ -42,7 +42,7 @@ export function clientOf(urlNow: () => string): AccountsClient {
   });
 }
 
-/** Begins a password change and leaves it there, which no method of the client does. */
+/** Starts a password change without finishing it. The client library has no method for that. */
 export async function beginPasswordChange(
   services: Pick<Services, 'urlOf'>,
   region: string,
@@ -84,9 +84,9 @@ export async function answerTo<Value>(ask: () => Promise<Value>): Promise<Answer
 }
 
 /**
- * Asks again while the services are not available: for what must be there before a proof begins.
- * @param repeated a request that failed may have happened all the same: `errno` is how its repetition is refused then, and `instead`
- * what is asked in its place.
+ * Retries a setup request while the services are unavailable.
+ * @param repeated handles a failed request that was applied anyway: if a retry is rejected with `errno`, `instead` runs
+ * in its place.
  */
 export async function retryRequest<Value>(
   ask: () => Promise<Value>,
@@ -106,7 +106,7 @@ export async function retryRequest<Value>(
   }
 }
 
-/** Signs up, however often it takes. */
+/** Signs up, with retries. */
 export function retryAccountRequest(
   client: AccountsClient,
   account: { readonly email: string; readonly password: string; readonly preVerified?: boolean },

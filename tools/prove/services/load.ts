@@ -1,4 +1,4 @@
-/** Clients at work in both regions while something happens to one: they poll, log in and have certificates signed, at a steady rate. */
+/** Steady background load in both regions during a fault: status polls, logins and certificate signing. */
 
 import { storedTokenId } from '../../../app/accounts/sealing.ts';
 import type { AccountsClient, BrowserIdPublicKey } from '../../../app/client/client.ts';
@@ -9,13 +9,13 @@ import type { Services } from './services.ts';
 
 const CLIENTS_PER_REGION = 5;
 const REQUESTS_PER_SECOND = 10;
-/** A client that waits for so many answers asks no more meanwhile. */
+/** New requests are skipped while this many are in flight. */
 const IN_FLIGHT_MAX = 50;
-/** Requests that may fail though nothing they need is away: a machine with seven ring nodes on two processors is a busy one. */
+/** Tolerated failure rate with all dependencies up. Seven Cassandra nodes overload a two-core host. */
 export const FAILED_SHARE_MAX = 0.005;
 const PUBLIC_KEY: BrowserIdPublicKey = { algorithm: 'RS', n: '1'.repeat(617), e: '65537' };
 const HOUR_MS = 3_600_000;
-/** Of ten requests so many are of each kind. */
+/** The request mix, per ten requests. */
 const KINDS = [...Array<'poll'>(7).fill('poll'), ...Array<'login'>(2).fill('login'), 'sign'] as const;
 
 interface LoadAnswer extends Omit<Answered<unknown>, 'value'> {
@@ -27,7 +27,7 @@ interface LoadAnswer extends Omit<Answered<unknown>, 'value'> {
 
 export interface Load {
   readonly answers: readonly LoadAnswer[];
-  /** Sessions that logins opened, by their stored ids. */
+  /** The sessions that logins created. */
   readonly opened: readonly { readonly storedId: string; readonly region: string; readonly at: number }[];
   stop(): Promise<void>;
 }
@@ -40,7 +40,9 @@ interface Member {
   readonly client: AccountsClient;
 }
 
-/** @param options `elsewhere`: where a client goes whose region does not serve it; undefined: it stays. */
+/**
+ * @param options `elsewhere` returns the failover region after an outage error. Without it, clients do not fail over.
+ */
 export async function startLoad(
   services: Services,
   { regions, name, elsewhere }: { regions: readonly string[]; name: string; elsewhere?: (region: string) => string },
@@ -62,7 +64,7 @@ export async function startLoad(
     if (typeof value === 'object')
       opened.push({ storedId: storedIdOf('sessionToken', value.sessionToken), region: asked, at: answered.askedAt });
     const isAway = answered.ending === 'unavailable' || answered.ending === 'unreachable';
-    // One of many answers that were awaited may send it on: not back again.
+    // Fail over only once, even if several pending requests fail.
     if (isAway && elsewhere !== undefined && member.asked === asked) member.asked = elsewhere(asked);
   };
   const going = new Set<Promise<void>>();
@@ -107,7 +109,7 @@ function request({ client, email, sessionToken }: Member, kind: LoadAnswer['kind
   }
 }
 
-/** Under which id a token of a client is stored. */
+/** Returns the stored id of a client's token. */
 export function storedIdOf(kind: 'sessionToken' | 'keyFetchToken', token: string): string {
   return storedTokenId(deriveTokenKeys(kind, token).id);
 }
@@ -115,12 +117,12 @@ export function storedIdOf(kind: 'sessionToken' | 'keyFetchToken', token: string
 export interface LoadShare {
   readonly asked: number;
   readonly failed: number;
-  /** Endings of those that were not served, by how often. */
+  /** Counts of failed requests by outcome. */
   readonly endings: Readonly<Record<string, number>>;
   readonly msMax: number;
 }
 
-/** What came of the requests that began within a time. */
+/** Summarizes the requests that started within an interval. */
 export function shareOf({ answers }: Load, { from, to }: { from: number; to: number }, home?: string): LoadShare {
   const within = answers.filter(
     (one) => one.askedAt >= from && one.askedAt < to && (home === undefined || one.home === home),

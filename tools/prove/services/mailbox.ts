@@ -1,4 +1,4 @@
-/** Reading the mail sink over HTTP, as existing client suites do. */
+/** Reads emails from the mail sink over HTTP, as existing client test suites do. */
 
 export interface ReceivedMail {
   readonly headers: Readonly<Record<string, string>>;
@@ -8,7 +8,7 @@ export interface ReceivedMail {
   readonly to: string;
 }
 
-/** Waits until the box of an address holds so many mails. */
+/** Waits until a mailbox has at least `count` emails. */
 export async function mailsOf(mailUrl: string, email: string, count: number): Promise<readonly ReceivedMail[]> {
   const [localPart = ''] = email.split('@');
   const deadline = Date.now() + 10_000;
@@ -16,14 +16,14 @@ export async function mailsOf(mailUrl: string, email: string, count: number): Pr
     const response = await fetch(`${mailUrl}/mail/${encodeURIComponent(localPart)}?wait=0`);
     const mails = (await response.json()) as ReceivedMail[];
     if (mails.length >= count) return mails;
-    if (Date.now() > deadline) throw new Error(`${localPart} got ${mails.length} mails of ${count}`);
+    if (Date.now() > deadline) throw new Error(`${localPart} received ${mails.length} of ${count} emails`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
 
-/** The newest mail of an address, once there are so many. */
+/** Waits for `count` emails and returns the newest. */
 export async function lastMailOf(mailUrl: string, email: string, count = 1): Promise<ReceivedMail> {
   const mail = (await mailsOf(mailUrl, email, count)).at(-1);
-  if (mail === undefined) throw new Error('no mail');
+  if (mail === undefined) throw new Error('no email');
   return mail;
 }

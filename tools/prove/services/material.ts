@@ -1,4 +1,4 @@
-/** What clients must have before a case begins, so that each operation of the table can be tried in it. */
+/** Creates the fixtures that the operations of the failure matrix need, before a fault is injected. */
 
 import type { AccountsClient } from '../../../app/client/client.ts';
 import { retryAccountRequest, retryRequest } from './client.ts';
@@ -11,9 +11,9 @@ const ERRNO_WRONG_PASSWORD = 103;
 const ERRNO_INVALID_TOKEN = 110;
 const ERRNO_LOCKED = 121;
 
-/** Accounts, tokens and codes, each for one operation alone. */
+/** Accounts, tokens and codes. Operations that consume one each have their own. */
 export interface Material {
-  /** Everything of one key has e-mails of its own. */
+  /** Makes the emails of this fixture set unique. */
   readonly key: string;
   readonly steady: Account;
   /** A second session of the steady account. */
@@ -38,7 +38,7 @@ interface Account {
   readonly sessionToken: string;
 }
 
-/** Makes it all by requests to one region. */
+/** Creates all fixtures through one region's services. */
 export async function makeMaterial(
   services: Pick<Services, 'mailUrl'>,
   client: AccountsClient,
@@ -64,7 +64,7 @@ export async function makeMaterial(
     login(steady, true),
     login(steady),
     mailForgotten(services, client, forgetful.email),
-    // A code is taken once: a request that failed, and may have taken it, is repeated with another.
+    // A failed request may have consumed the code, so each retry requests a new one.
     retryRequest(async () => {
       const { forgotToken, code } = await mailForgotten(services, client, resetting.email);
       return client.verifyForgotCode(forgotToken, code);
@@ -130,7 +130,9 @@ async function lock(
   return mail.headers['x-unlock-code'] ?? '';
 }
 
-/** The mail whose link has an id or a token: a request that was repeated may have sent others, and they may arrive later. */
+/**
+ * Waits for the email whose link contains an id or token. Retried requests may have sent other emails, in any order.
+ */
 async function mailThatNames(
   id: string,
   { mailUrl, email }: { mailUrl: string; email: string },

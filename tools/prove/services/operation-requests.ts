@@ -1,4 +1,4 @@
-/** The requests of each operation of the table of cases, as a client of one region sends them. */
+/** The client requests for each operation of the failure matrix. */
 
 import { randomBytes } from 'node:crypto';
 import type { AccountsClient, BrowserIdPublicKey } from '../../../app/client/client.ts';
@@ -9,17 +9,17 @@ import { type Material, PASSWORD } from './material.ts';
 interface RequestParts {
   readonly client: AccountsClient;
   readonly material: Material;
-  /** For what no route shows: a dbwriter's own. */
+  /** A dbwriter store, for operations that have no route. */
   readonly store: AccountStore;
-  /** Begins a password change and leaves it there. */
+  /** Starts a password change without finishing it. */
   readonly beginChange: (account: { email: string; password: string }) => Promise<void>;
-  /** Opens a store anew, as a service that starts does. */
+  /** Opens a new store, as a starting service does. */
   readonly startStore: () => Promise<void>;
 }
 
 type OperationRequest = (parts: RequestParts) => Promise<unknown>;
 
-/** As long as a real one; nobody has the other half. */
+/** A dummy key of realistic length. */
 const PUBLIC_KEY: BrowserIdPublicKey = { algorithm: 'RS', n: '1'.repeat(617), e: '65537' };
 const HOUR_MS = 3_600_000;
 const TOKEN_BYTES = 32;
@@ -28,7 +28,9 @@ const CODE_BYTES = 16;
 
 const random = (bytes: number) => randomBytes(bytes).toString('hex');
 
-/** What a client does for each operation. One that is to be refused fails when it is served: then nothing is thrown. */
+/**
+ * The requests of each operation. An expected rejection is thrown, so such an operation fails the test if it resolves.
+ */
 export const OPERATION_REQUESTS: Readonly<Record<OperationName, OperationRequest>> = {
   'poll the status of session and e-mail': async ({ client, material: { steady } }) => {
     await client.emailStatus(steady.sessionToken);
@@ -88,12 +90,12 @@ export const OPERATION_REQUESTS: Readonly<Record<OperationName, OperationRequest
     client.verifyEmail({ uid: random(UID_BYTES), code: random(CODE_BYTES) }),
 };
 
-/** The e-mail of the sign-up. */
+/** Returns the email for the sign-up operation. */
 export function newEmail({ key }: Material): string {
   return `new-${key}@example.org`;
 }
 
-/** The errno of each refusal. */
+/** The expected errno of each rejection. */
 export const ERRNOS: Readonly<Partial<Record<OperationName, number>>> = {
   'be refused: an e-mail that a verified account has': 101,
   'be refused: a session that was signed out': 110,
@@ -105,7 +107,7 @@ export const ERRNOS: Readonly<Partial<Record<OperationName, number>>> = {
   'be refused: a uid that this region does not know': 102,
 };
 
-/** The errno by which a repetition is refused when the request before it was answered 503 and took effect all the same. */
+/** The errno that a retry gets if the previous attempt returned 503 but was applied anyway. */
 export const REPEATED_ERRNOS: Readonly<Partial<Record<OperationName, number>>> = {
   'sign out': 110,
   'fetch keys, once': 110,

@@ -1,4 +1,4 @@
-/** A service's process, started from the sources, killed, and started again. */
+/** Runs a service from source as a child process that can be killed and restarted. */
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,26 +7,26 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 
 const ROOT = process.cwd();
-/** On a busy machine its store takes its time to be opened. */
+/** Connecting to the store is slow on a loaded host. */
 const READY_MS_MAX = 180_000;
 const ASK_EVERY_MS = 50;
 const STOP_MS_MAX = 32_000;
 
 export interface ServiceProcess {
-  /** Starts it unless it runs, and waits until it answers well. */
+  /** Starts the process unless it is running, and waits until it is healthy. */
   start(): Promise<void>;
-  /** Ends it with SIGKILL. */
+  /** Sends SIGKILL. */
   kill(): Promise<void>;
   stop(): Promise<void>;
 }
 
 interface ServiceProcessOptions {
-  /** From the project's folder. */
+  /** Relative to the project root. */
   readonly program: string;
   readonly settings: Readonly<Record<string, string | number | boolean>>;
-  /** Answers 200 once the process serves, and its store with it. */
+  /** Returns 200 once the process and its store are healthy. */
   readonly probeUrl: string;
-  /** An open file for what it prints. */
+  /** The file descriptor for stdout and stderr. */
   readonly log: number;
 }
 
@@ -55,7 +55,7 @@ export function serviceProcess({ program, settings, probeUrl, log }: ServiceProc
       });
       const deadline = Date.now() + READY_MS_MAX;
       while ((await statusOf(probeUrl)) !== 200) {
-        if (!isRunning() || Date.now() > deadline) throw new Error(`${program} did not get ready`);
+        if (!isRunning() || Date.now() > deadline) throw new Error(`${program} did not become ready`);
         await wait(ASK_EVERY_MS);
       }
     },
@@ -64,7 +64,7 @@ export function serviceProcess({ program, settings, probeUrl, log }: ServiceProc
   };
 }
 
-/** 0: no answer. */
+/** Returns the HTTP status, or 0 if there is no response. */
 function statusOf(url: string): Promise<number> {
   return new Promise((resolve) => {
     const request = get(url, { agent: false, timeout: 2000 }, (response) => {

@@ -1,4 +1,7 @@
-/** Whole services of both regions on loopback: a dbwriter and a webhead for each, on the ring; a keysigner and a mail sink for all. */
+/**
+ * Runs the services on loopback against the test cluster: a dbwriter and a webhead per region, and a shared keysigner
+ * and mail sink.
+ */
 
 import { closeSync, openSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -14,11 +17,11 @@ import { planRegion } from './settings.ts';
 
 export interface Services {
   readonly mailUrl: string;
-  /** Where the webhead of a region listens. */
+  /** Returns the URL of a region's webhead. */
   urlOf(region: string): string;
   /** Kills the processes of a region with SIGKILL. */
   kill(region: string): Promise<void>;
-  /** Starts whatever does not run. */
+  /** Starts all services that are not running. */
   startMissing(): Promise<void>;
   stop(): Promise<void>;
 }

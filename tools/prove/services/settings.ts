@@ -1,4 +1,4 @@
-/** Settings of the services that a proof runs: the box's, with a region of the ring as their store. */
+/** Service settings for fault-injection tests: the box's settings, with a region of the test cluster as the store. */
 
 import type { DataFolder } from '../../../app/box/data-folder.ts';
 import { readBox } from '../../../app/box/options.ts';
@@ -6,10 +6,10 @@ import { type BoxPorts, planBox, type Role } from '../../../app/box/roles.ts';
 import { ACCOUNTS_HOST } from '../ring/plan.ts';
 import type { Ring } from '../ring/ring.ts';
 
-/** The public URL of all regions: its host is under the MAC of each request, whichever region is asked. */
+/** All regions share one public URL, because the Hawk MAC covers the host. */
 export const PUBLIC_URL = `http://${ACCOUNTS_HOST}`;
 
-/** What the services of a region have otherwise than those of a box. */
+/** Overrides of the box's settings. */
 const ownSettings = (
   region: string,
   { description }: Ring,
@@ -19,9 +19,9 @@ const ownSettings = (
     DBWRITER_JOURNAL: description.regions.find(({ name }) => name === region)?.journal ?? '',
   },
   webhead: {
-    // As in the topology: a 503 must be as prompt as there.
+    // The deployed value, so that a 503 is as prompt as on AWS.
     WEBHEAD_CALL_MS_MAX: '2500',
-    // Stretching is proved elsewhere, and would take the processors that the ring needs.
+    // Password hashing is tested elsewhere, and would take CPU from Cassandra.
     WEBHEAD_VERIFIER_VERSION: '0',
     WEBHEAD_STRETCHER_WAITING_MAX: '1000',
   },
@@ -32,7 +32,7 @@ interface RegionParts {
   readonly region: string;
   readonly ports: BoxPorts;
   readonly data: DataFolder;
-  /** Has the pages. */
+  /** The directory with the built pages. */
   readonly folder: string;
 }
 
@@ -41,7 +41,7 @@ export function planRegion({ ring, region, folder, ...parts }: RegionParts): rea
   const box = readBox({ parameters, environment: {} });
   const { roles } = planBox(box, { ...parts, release: folder, ring: ring.access(region) });
   const own = ownSettings(region, ring);
-  // No proof asks for tokens by HTTP.
+  // No scenario calls the token server.
   return roles
     .filter(({ name }) => name !== 'tokenserver')
     .map((role) => ({ ...role, settings: { ...role.settings, ...own[role.name] } }));

@@ -1,4 +1,4 @@
-/** What people of a cohort have beside account and session: a device, and a place on a storage node. */
+/** Creates and reads the device and storage node assignment of a simulated user. */
 
 import { SYNC_SERVICE as service } from '../../../app/assignments/services.ts';
 import type { Store } from '../../../app/storage/open.ts';
@@ -7,7 +7,7 @@ import { withRetries } from './with-retries.ts';
 
 const NODE = 'https://years.example';
 
-/** @returns the member's number on the storage node. */
+/** @returns the user's uid on the storage node. */
 export async function giveBelongings(
   { account: { uid, generation }, session }: Member,
   store: Store,

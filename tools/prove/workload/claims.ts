@@ -1,4 +1,4 @@
-/** Creates that race for one e-mail from every region, some over accounts that are being verified. */
+/** A workload in which sign-ups for one email race from every region, some of them against a verification. */
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import type { Operation } from '../history/history.ts';
@@ -6,10 +6,13 @@ import { createRecorder } from './recorder.ts';
 import { createAccount, deleteAccount, type Person, readAccount, verify } from './steps.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';
 
-/** Racers start within so many ms of each other: less than a conditional write takes. */
+/** Racers start within this window, which is shorter than an LWT. */
 const START_SPREAD_MS = 20;
 const RACERS_PER_REGION_MAX = 2;
-/** Of four e-mails: raced for by who saw it free; re-created over; re-created over while verified; and given free again meanwhile. */
+/**
+ * The kinds of race, in rotation: for a free email, replacing an unverified account, against a verification, and
+ * against a deletion.
+ */
 const KINDS = ['free', 'replaced', 'verified', 'deleted'] as const;
 
 interface ClaimRaces {
@@ -18,7 +21,7 @@ interface ClaimRaces {
   readonly creates: number;
 }
 
-/** Races for one e-mail after the other. @param options `goesOn` is asked before each, with the creates that were asked for so far. */
+/** Runs one race per email. @param options `goesOn` is called before each race, with the number of creates so far. */
 export async function raceForClaims(
   testbed: Testbed,
   { atOnce, name, goesOn }: { atOnce: number; name: string; goesOn: (creates: number) => boolean },
@@ -57,7 +60,7 @@ async function race(person: Person, { email, kind }: { email: string; kind: (typ
   const holder = await readAccount(person, email);
   if (holder?.verified === true) return;
   const { account, outcome } = await createAccount(person, { email, replacesUid: holder?.uid });
-  // The account may exist also when the outcome is unknown: go on in both cases.
+  // Continue after an unknown outcome too, because the account may exist.
   if (outcome !== 'ok' && outcome !== 'unknown') return;
   if (kind === 'verified') await verify(person, account);
   if (kind === 'deleted') await deleteAccount(person, account);

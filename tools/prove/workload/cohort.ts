@@ -1,4 +1,7 @@
-/** People who came in one year, and of whom some leave, change their password or sign out later. */
+/**
+ * A cohort of simulated users who sign up in the same year. Some later delete their account, change their password or
+ * sign out.
+ */
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import type { Recorder } from './recorder.ts';
@@ -12,11 +15,11 @@ export interface Member {
   readonly fate: (typeof FATES)[number];
   readonly person: Person;
   readonly account: Parameters<typeof openSession>[1];
-  /** Its stored id. */
+  /** The session's stored id. */
   readonly session: string;
 }
 
-/** Those whose account and session were acknowledged. */
+/** Creates a cohort, and returns the users whose account and session were acknowledged. */
 export async function makeCohort(
   testbed: Testbed,
   { name, ofEachFate, recorder }: { name: string; ofEachFate: number; recorder: Recorder },
@@ -41,7 +44,7 @@ export async function makeCohort(
   return members;
 }
 
-/** @returns those whose session has ended by it, as they were told. */
+/** Performs each user's planned action. @returns the users whose session revocation was acknowledged. */
 export async function meetFates(members: readonly Member[]): Promise<readonly Member[]> {
   const ended: Member[] = [];
   await eachOf(members, { atOnce: AT_ONCE }, async (member) => {

@@ -1,4 +1,4 @@
-/** Reading the end of a history: every account and every token of it, in every region. */
+/** Reads the final state of a history: every account and token, in every region. */
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import type {
@@ -14,7 +14,7 @@ import { type AccountReading, isSessionUsable, isTokenUsable } from './steps.ts'
 import type { Testbed, TestbedRegion } from './testbed.ts';
 import { withRetries } from './with-retries.ts';
 
-/** What regions do not agree on is read again as often. */
+/** Poll interval for rows on which the regions disagree. */
 const BETWEEN_READS_MS = 500;
 
 interface FinalStateOptions {
@@ -23,17 +23,17 @@ interface FinalStateOptions {
   readonly onProgress?: (read: number, all: number) => void;
 }
 
-/** What is looked at: an e-mail's account, or a token. */
+/** An account (by email) or a token to read. */
 type Subject = { readonly email: string } | { readonly birth: SessionCreation | TokenCreation };
 
-/** @throws StoreUnavailable when a region cannot be read to the end. */
+/** @throws StoreUnavailable if a region cannot be read completely. */
 export function readFinalState(testbed: Testbed, { operations, ...options }: FinalStateOptions): Promise<FinalState> {
   return readSubjects(testbed, { subjects: subjectsOf(operations), ...options });
 }
 
 /**
- * The same, when the regions agree: what they do not agree on is read again until they do, or for so long.
- * @returns how many e-mails and tokens they did not agree on at first, and ms until they did.
+ * Reads the final state, and rereads differences until the regions agree or `msMax` passes.
+ * @returns the state, the initial number of differences, and the ms until convergence.
  */
 export async function readConvergedState(
   testbed: Testbed,
@@ -77,7 +77,7 @@ async function readSubjects(
   return { at: testbed.clock.now(), accounts, tokens };
 }
 
-/** Whether the regions do not agree on something, for many things. */
+/** Returns a predicate for whether the regions disagree on a subject. */
 function differsIn({ accounts, tokens }: FinalState): (subject: Subject) => boolean {
   const accountsOf = Map.groupBy(accounts, ({ email }) => email);
   const tokensOf = Map.groupBy(tokens, ({ storedId }) => storedId);

@@ -1,4 +1,7 @@
-/** Lives of accounts: people who create, verify, change passwords, come and go, each in whichever region, several at once on one account. */
+/**
+ * A random workload of account, session and token operations. Several clients act on each account concurrently, each
+ * time in a random region.
+ */
 
 import { eachOf } from '../../../app/platform/each-of.ts';
 import type { OneTimeTokenKind, SealedAccountRecord } from '../../../app/storage/records.ts';
@@ -20,17 +23,17 @@ import {
 import type { Testbed } from './testbed.ts';
 
 const PEOPLE_PER_ACCOUNT = 3;
-/** Then another e-mail is lived with: the search for an order of the writes on one of them stays small. */
+/** After this many actions the workload moves to a new email, which keeps the linearizability search small. */
 const ACTIONS_PER_PERSON = 40;
 const BETWEEN_ACTIONS_MS = 40;
 const KINDS: readonly OneTimeTokenKind[] = ['keyFetchToken', 'passwordChangeToken', 'accountResetToken'];
 
-/** How many ask at once for a token that one of them may have. */
+/** Concurrent attempts to consume each one-time token. */
 const TAKERS = 3;
-/** Tokens and sessions are chosen among so many of the last: most of those before are dead. */
+/** Pick among this many recent tokens or sessions, because most older ones are revoked. */
 const REMEMBERED = 6;
 
-/** Of the actions on an account so many are of each kind. */
+/** Relative weights of the actions. */
 const SHARES = {
   'set-password': 7,
   verify: 6,
@@ -44,14 +47,14 @@ const SHARES = {
 type Action = keyof typeof SHARES;
 const ACTIONS = Object.entries(SHARES).flatMap(([action, share]) => Array<Action>(share).fill(action as Action));
 
-/** What the people of one account share. */
+/** State shared by the clients of one account. */
 interface Household {
   readonly email: string;
   readonly sessions: string[];
   readonly tokens: { readonly kind: OneTimeTokenKind; readonly storedId: string }[];
 }
 
-/** Lets so many accounts live at once. @param options `goesOn` is asked before each action, with the operations so far. */
+/** Runs the workload. @param options `goesOn` is called before each action, with the number of operations so far. */
 export async function runLives(
   testbed: Testbed,
   { accountsAtOnce, name, goesOn }: { accountsAtOnce: number; name: string; goesOn: (operations: number) => boolean },

@@ -1,4 +1,6 @@
-/** Passwords of a workload: each field identifies its password set, and the seal shows whether a stored account opens. */
+/**
+ * Generates password fields that can be traced to one password change, so that mixed or unusable fields are detectable.
+ */
 
 import { hash } from 'node:crypto';
 import type { Hex } from '../../../app/accounts/hex.ts';
@@ -15,7 +17,10 @@ interface WorkloadPassword extends NewPassword {
   readonly mark: PasswordMark;
 }
 
-/** Makes what a password set writes. The salt is the hash of what is sealed, so that each identifies the set of the other. */
+/**
+ * Generates the fields of a password change. The salt is the hash of the encrypted secret's plaintext, which ties the
+ * two together.
+ */
 export function newPassword({ uid, generation }: { uid: Hex; generation: number }, random: Random): WorkloadPassword {
   const verifyHash = random.hex(VERIFY_HASH_BYTES);
   const sealedSecrets = sealWithKeyring(Buffer.from(verifyHash, 'hex'), {
@@ -33,14 +38,14 @@ export function newPassword({ uid, generation }: { uid: Hex; generation: number 
   return { ...password, mark: { generation, fields: fieldsOf(password) } };
 }
 
-/** What a history keeps of an account that was read. */
+/** Extracts the account fields that a history records. */
 export function seenOf(account: SealedAccountRecord | undefined): SeenAccount | undefined {
   if (account === undefined) return undefined;
   const { uid, verified, generation } = account;
   return { uid, verified, generation, fields: fieldsOf(account) };
 }
 
-/** Whether the password of an account opens it, as a login would try. */
+/** Whether an account's secrets decrypt and match its salt and verifier version, as a login requires. */
 export function opens(account: SealedAccountRecord): boolean {
   try {
     const opened = openWithKeyring(account.sealedSecrets, { keyring: KEYRING, context: contextOf(account) });
@@ -57,7 +62,7 @@ function fieldsOf(password: NewPassword): Readonly<Record<string, string>> {
     keysChangedAt: String(password.keysChangedAt),
     verifierVersion: String(password.verifierVersion),
     authSalt: password.authSalt,
-    // Long, and never shown: its hash identifies it as well.
+    // A short hash is enough to identify this long value.
     sealedSecrets: hash('sha256', password.sealedSecrets, 'hex').slice(0, 16),
   };
 }

@@ -1,9 +1,9 @@
-/** Random choices that a seed repeats. */
+/** A seeded pseudorandom generator, for reproducible workloads. */
 
 export interface Random {
-  /** At least 0, less than 1. */
+  /** Returns a number in [0, 1). */
   fraction(): number;
-  /** A whole number, at least 0, less than `below`. */
+  /** Returns an integer in [0, below). */
   below(below: number): number;
   /** This many random bytes, as hex. */
   hex(bytes: number): string;
@@ -11,7 +11,7 @@ export interface Random {
   pick<Item>(items: readonly Item[]): Item;
 }
 
-/** @param seed 32 bits of it count. @see mulberry32, public domain */
+/** @param seed only the low 32 bits are used. @see mulberry32, public domain */
 export function createRandom(seed: number): Random {
   let state = seed | 0;
   const word = () => {

@@ -1,10 +1,10 @@
-/** Records a history: each operation with the times of its request and answer, and its outcome. */
+/** Records a history: each operation with its start time, completion time and outcome. */
 
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { Operation, Outcome } from '../history/history.ts';
 import type { Clock } from './testbed.ts';
 
-/** What is known of an operation before it is asked for. */
+/** The fields of an operation that are known before it runs. */
 type Asked<One extends Operation> = One extends Operation
   ? Omit<One, 'id' | 'invokedAt' | 'completedAt' | 'outcome'>
   : never;
@@ -12,8 +12,8 @@ type Asked<One extends Operation> = One extends Operation
 export interface Recorder {
   readonly operations: Operation[];
   /**
-   * Runs an operation and records its outcome. An unavailable store is an outcome; all other errors are thrown on.
-   * @param ask answers how it ended, and may add what it saw.
+   * Runs an operation and records it. StoreUnavailable becomes an outcome; other errors are rethrown.
+   * @param run returns the outcome and any observed values.
    */
   record<One extends Operation>(
     asked: Asked<One>,
@@ -31,7 +31,7 @@ export function createRecorder({ now }: Pick<Clock, 'now'>, name: string): Recor
       const id = `${name}-${asked} ${known.kind} in ${known.region}`;
       const invokedAt = now();
       const ended = await ask().catch(outcomeOf);
-      // The parts of one kind of operation make one of that kind; the compiler cannot follow that through the union.
+      // These fields form a valid operation, but the compiler cannot verify that across the union.
       operations.push({ ...known, ...ended, id, invokedAt, completedAt: now() } as unknown as Operation);
       return ended.outcome;
     },

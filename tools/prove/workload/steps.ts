@@ -1,4 +1,6 @@
-/** The operations of a workload's person in one region, run as the dbwriter's commands would, and recorded. */
+/**
+ * The store operations of a simulated user. They run as the dbwriter's commands would, and are recorded in the history.
+ */
 
 import { FORGOT_CODE_TRIES } from '../../../app/accounts/lifetimes.ts';
 import { liveOneTimeToken, liveSession } from '../../../app/storage/live-tokens.ts';
@@ -30,18 +32,18 @@ const UID_BYTES = 16;
 const ID_BYTES = 32;
 const SEALED_KEY_BYTES = 48;
 const DAY_MS = 86_400_000;
-/** Less than any kind of one-time token lives. */
+/** Shorter than the lifetime of every kind of one-time token. */
 const TOKEN_LIFE_MS = 14 * 60_000;
 
 export interface Person {
   readonly region: TestbedRegion;
   readonly recorder: Recorder;
   readonly testbed: Pick<Testbed, 'clock' | 'random'>;
-  /** Confirmations are bounded for each client: each person is one. */
+  /** Each user is a separate client for the limit on confirmation reads. */
   readonly requester: Requester;
 }
 
-/** A person whose reads are not recorded. */
+/** A user whose reads are not recorded. */
 export type AccountReading = Omit<Person, 'recorder'>;
 
 type Owner = Pick<SealedAccountRecord, 'uid' | 'normalizedEmail' | 'generation'>;
@@ -59,7 +61,7 @@ export async function readAccount(person: Person, email: string): Promise<Sealed
   return account;
 }
 
-/** @returns the account and what came of it; `unknown` may stand. */
+/** @returns the account and the outcome. With `unknown`, the account may exist. */
 export async function createAccount(
   { region, recorder, testbed }: Person,
   { email, replacesUid }: { email: string; replacesUid: string | undefined },
@@ -103,7 +105,7 @@ export function verify({ region, recorder }: Person, { uid, normalizedEmail }: O
   });
 }
 
-/** Sets a new password on an account as it was read. */
+/** Sets a new password, conditional on the generation that was read. */
 export function setPassword(
   { region, recorder, testbed }: Person,
   { uid, normalizedEmail, generation: seenGeneration }: Owner,
@@ -129,7 +131,7 @@ export function deleteAccount(
   });
 }
 
-/** A session of an account, born now. */
+/** Builds a new session record. */
 export function newSession(
   { uid, generation }: Pick<Owner, 'uid' | 'generation'>,
   { clock, random }: Pick<Testbed, 'clock' | 'random'>,
@@ -151,7 +153,7 @@ export function newSession(
   };
 }
 
-/** @returns the session's stored id; it may not stand. */
+/** @returns the session's stored id, even if the write failed. */
 export async function openSession({ region, recorder, testbed }: Person, owner: Owner): Promise<string> {
   const { uid, generation, normalizedEmail } = owner;
   const session = newSession(owner, testbed);
@@ -186,7 +188,7 @@ export async function isSessionUsable(
   return liveSession(found, { now: testbed.clock.time(), idleMsMax: DAY_MS }) !== undefined;
 }
 
-/** A one-time token of an account, born now. */
+/** Builds a new one-time token record. */
 export function newToken(
   { uid, generation }: Pick<Owner, 'uid' | 'generation'>,
   kind: OneTimeTokenKind,
@@ -205,7 +207,7 @@ export function newToken(
   };
 }
 
-/** @returns the token's stored id; it may not stand. */
+/** @returns the token's stored id, even if the write failed. */
 export async function openToken(
   { region, recorder, testbed }: Person,
   owner: Owner,
@@ -224,7 +226,7 @@ export async function openToken(
   return storedId;
 }
 
-/** Uses a token up as commands do: they look whether it stands, and then take it. */
+/** Consumes a token as commands do: checks that it is valid, and then takes it. */
 export function takeToken(person: Person, kind: OneTimeTokenKind, storedId: string): Promise<Outcome> {
   const { region, recorder, testbed } = person;
   return recorder.record<TokenUse>({ kind: 'token-use', region: region.name, storedId }, async () => {

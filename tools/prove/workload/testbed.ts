@@ -1,10 +1,13 @@
-/** What a workload runs on: the stores of the regions, a clock and random choices. A simulated ring is one testbed, a real ring another. */
+/**
+ * The dependencies of a workload: a store per region, a clock and a random generator. The stores can be real or
+ * simulated.
+ */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { Random } from './random.ts';
 
-/** The steps that workloads take. */
+/** The store operations that workloads use. */
 export type TestbedStore = Pick<
   AccountStore,
   | 'sealedAccountByEmail'
@@ -27,9 +30,9 @@ export interface TestbedRegion {
 }
 
 export interface Clock {
-  /** ms of a clock that never goes back and is the same for all processes of the machine: for the order of operations. */
+  /** Monotonic ms, shared by all processes on the host. Used to order operations. */
   now(): number;
-  /** ms since the epoch: what records carry. */
+  /** Epoch ms, for stored records. */
   time(): number;
   pause(ms: number): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** Retries a call to a store on a busy machine, where a proof cannot go on without the answer. */
+/** Retries store calls that a scenario depends on, because they can time out on a loaded host. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
@@ -6,7 +6,9 @@ import { StoreUnavailable } from '../../../app/storage/errors.ts';
 const TRIES_MAX = 120;
 const BETWEEN_TRIES_MS = 500;
 
-/** @param ask may be done twice. @throws StoreUnavailable when all tries were not enough, which take a minute unless fewer are asked for */
+/**
+ * @param call must be safe to repeat. @throws StoreUnavailable after the last attempt, by default after about a minute.
+ */
 export async function withRetries<Value>(
   ask: () => Promise<Value>,
   { pause = wait, triesMax = TRIES_MAX }: { pause?: (ms: number) => Promise<unknown>; triesMax?: number } = {},

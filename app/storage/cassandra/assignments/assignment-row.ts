@@ -1,4 +1,4 @@
-/** A user's assignment, as a row of the ring. */
+/** Converts rows of `picl_claims.assignments` to user assignments. */
 
 import type { KnownUser } from '../../../assignments/decide-user.ts';
 import { RETIRED_GENERATION } from '../../../assignments/decide-user.ts';
@@ -11,9 +11,12 @@ import type { NodesRead } from './node-list.ts';
 export interface StoredAssignment extends Omit<KnownUser, 'hasNode'> {
   readonly uid: number;
   readonly node: string;
-  /** When the list of nodes was read from which the node was chosen, in ms since the epoch: later revocations also apply. */
+  /**
+   * When the node list used for this assignment was read, in epoch ms. Any later revocation of the node applies to the
+   * user.
+   */
   readonly placedAt: number;
-  /** Whether the user was taken off the node. */
+  /** Whether the user was unassigned from the node. */
   readonly isUnassigned: boolean;
   readonly changeId: string;
 }
@@ -23,7 +26,10 @@ export function storedAssignment(row: Row | undefined): StoredAssignment | undef
   return row === undefined || textOf(row, 'change_id') === '' ? undefined : assignmentRecord(row);
 }
 
-/** The assignment as services see it. When this region's list of nodes is outdated, users stay on nodes that the list does not contain yet. */
+/**
+ * Returns the assignment as services see it. The local node list may be stale, so a user keeps a node that is not
+ * listed yet.
+ */
 export function assignmentOf(
   stored: StoredAssignment | undefined,
   { nodes, removed }: Pick<NodesRead, 'nodes' | 'removed'>,
@@ -35,7 +41,7 @@ export function assignmentOf(
   return { ...user, version, hasNode: isThere && !isUnassigned };
 }
 
-/** Whether the data under a uid on a node are no longer needed. */
+/** Whether the user has stopped using this uid, so that its data can be purged. */
 export function hasLeft(stored: Omit<StoredAssignment, 'changeId'> | undefined, uid: number): boolean {
   return stored?.uid !== uid || stored.isUnassigned || stored.generation === RETIRED_GENERATION;
 }

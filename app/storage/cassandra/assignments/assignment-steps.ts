@@ -1,4 +1,4 @@
-/** The steps on users of services and on nodes, which share one list of nodes and one set of borrowed slots. */
+/** Combines the user and storage node operations, which share a node list cache and a pool of reserved slots. */
 
 import type { AssignmentStore } from '../../assignment-ports.ts';
 import type { StoreContext } from '../step.ts';
@@ -10,7 +10,10 @@ import { createNodeSteps } from './node-steps.ts';
 import { findUser } from './reader.ts';
 import { createUserSteps } from './user-steps.ts';
 
-/** @returns the steps, and `giveBack`, which must be called before the client is closed. */
+/**
+ * @returns the operations and `giveBack`, which releases the reserved slots and must be called before the client is
+ * closed.
+ */
 export function createAssignmentSteps(
   context: StoreContext,
 ): Omit<AssignmentStore, 'ping' | 'close'> & { giveBack(): Promise<void> } {

@@ -1,8 +1,8 @@
-/** The columns of the tables on users of services and on nodes. */
+/** Column mappings for the assignment and storage node tables. */
 
 import { bigNumber, type Column, flag, number, reads, text, writes, writesParts } from '../mapping.ts';
 
-/** Client states that are remembered; older ones are dropped. */
+/** Number of previous client states to retain. Older ones are dropped. */
 const CLIENT_STATES_MAX = 100;
 
 const oldClientStates: Column<readonly string[]> = {

@@ -1,4 +1,7 @@
-/** Data that users left on nodes: listed by the day on which the users left, until all data of that day are purged. */
+/**
+ * The purge queue on Cassandra: data that users left on storage nodes, partitioned by day. A partition is dropped once
+ * all its data is purged.
+ */
 
 import type { AssignmentStore, LeftData } from '../../assignment-ports.ts';
 import { numberOf, textOf } from '../columns.ts';
@@ -11,7 +14,7 @@ import type { AssignmentContext } from './user-steps.ts';
 
 const DAYS_MAX = 4000;
 const ROWS_AT_ONCE = 100;
-/** How long after its end the list of a day may still get entries, whatever the clocks say. */
+/** Days for which a past day's partition may still receive entries, to allow for clock skew. */
 const DAYS_OPEN = 2;
 
 interface DayAsked {
@@ -28,7 +31,7 @@ type Client = AssignmentContext['client'];
 export function createLeftDataSteps(context: AssignmentContext): Pick<AssignmentStore, 'leftData' | 'forgetData'> {
   const { client, nodesOf, now } = context;
 
-  /** Whether data must still be purged: false when they are gone, or when the change that they were listed for was never made. */
+  /** Returns false if the data is already purged, or if the reassignment that queued it was never applied. */
   const isThere = async (service: string, { email, uid, node }: LeftEntry): Promise<boolean> => {
     const [known] = await client.read(ASSIGNMENT_STATEMENTS.readNodeUser, userKeys(service, { node, uid }));
     return known !== undefined && hasLeft(await readAssignment(context, { service, email }), uid);
@@ -78,10 +81,10 @@ export function createLeftDataSteps(context: AssignmentContext): Pick<Assignment
   };
 }
 
-/** By node, how many users have left data there, as this region knows. */
+/** Counts the former users with unpurged data on each node, using local reads. */
 export async function countLeft(client: Client, service: string): Promise<ReadonlyMap<string, number>> {
   const counts = new Map<string, number>();
-  // A user who changed twice at once is listed twice.
+  // Two concurrent changes of a user queue the same uid twice.
   const seen = new Set<number>();
   const count = async ({ email, uid, node }: LeftEntry) => {
     if (seen.has(uid)) return;
@@ -97,7 +100,7 @@ export async function countLeft(client: Client, service: string): Promise<Readon
   return counts;
 }
 
-/** All entries at once, those whose data are purged included. */
+/** Returns all entries without paging, including those already purged. */
 export async function allLeftEntries(client: Client, service: string): Promise<readonly LeftEntry[]> {
   const entries: LeftEntry[] = [];
   for (const day of await daysOf(client, { service, firstDay: 0 }))
@@ -105,7 +108,7 @@ export async function allLeftEntries(client: Client, service: string): Promise<r
   return entries;
 }
 
-/** The days on which users left, oldest first. */
+/** Lists the days that have entries, oldest first. */
 async function daysOf(
   client: Client,
   { service, firstDay }: { readonly service: string; readonly firstDay: number },
@@ -114,7 +117,7 @@ async function daysOf(
   return rows.map((row) => numberOf(row, 'day'));
 }
 
-/** Entries of a day, a page at a time. */
+/** Yields the entries of a day, one page at a time. */
 async function* pagesOf(
   client: Client,
   { service, day, after }: { readonly service: string; readonly day: number; readonly after: string },

@@ -1,6 +1,7 @@
 /**
- * The steps that follow a server to another name on Cassandra. They write several partitions, so each copies first and removes last: an interrupted
- * step is completed by running it again. The directories of the nodes say under which address a user counts.
+ * Renames users and storage nodes on Cassandra when a server's host name changes. Each operation spans several
+ * partitions, so it copies first and deletes last, and can be rerun after an interruption. `node_users` determines
+ * which address of a user is authoritative.
  */
 
 import type { AssignmentStore } from '../../assignment-ports.ts';
@@ -58,7 +59,7 @@ export function createMoveSteps(context: AssignmentContext): MoveSteps {
         await changeAssignment(context, { service, email }, (stored) => {
           if (stored.uid !== uid || stored.node !== from) return undefined;
           const isUnassigned = stored.isUnassigned || stored.placedAt <= source.revokedAt;
-          // A revocation of the target concerned only the users that it had then.
+          // An earlier revocation of the target node must not apply to the moved users.
           return { ...stored, node: to, isUnassigned, placedAt: Math.max(stored.placedAt, target.revokedAt + 1) };
         });
       }
@@ -83,7 +84,7 @@ async function renameUser(
   if (stored === undefined) return;
   const target = { service, email: to };
   const occupant = await readAssignment(context, target);
-  // A row that no directory lists under this address is a copy from an interrupted rename, and is overwritten.
+  // A row that `node_users` does not list under this address is left from an interrupted rename, so overwrite it.
   if (occupant !== undefined && (await listedAddress(context, service, occupant)) === to)
     throw new Error(`${from} cannot be renamed: there is already a user ${to}`);
   const next = { ...stored, changeId: context.newId() };
@@ -96,7 +97,7 @@ async function renameUser(
   await client.decide(ASSIGNMENT_STATEMENTS.dropAssignment, seen, 'world');
 }
 
-/** The address under which a node's directory lists a uid; undefined once its data are purged. */
+/** Returns the address that `node_users` has for a uid; undefined once its data is purged. */
 async function listedAddress(
   { client }: AssignmentContext,
   service: string,

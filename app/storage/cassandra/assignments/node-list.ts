@@ -1,4 +1,4 @@
-/** The nodes of each service, read again every few seconds: a revoked node may be assigned for that long. */
+/** Caches the storage nodes of each service. A revoked node can still be assigned until the cache expires. */
 
 import type { NodeRecord } from '../../assignment-ports.ts';
 import { textOf } from '../columns.ts';
@@ -10,7 +10,10 @@ export type RingNodeOfService = Omit<NodeRecord, 'load'>;
 
 export interface NodesRead {
   readonly nodes: readonly RingNodeOfService[];
-  /** Addresses of removed nodes. An address that is in neither list was added after the list was read, or just now in another region. */
+  /**
+   * URLs of removed nodes. A node in neither list was added after this read, or has not yet replicated from another
+   * region.
+   */
   readonly removed: ReadonlySet<string>;
   /** ms since the epoch */
   readonly readAt: number;
@@ -18,13 +21,13 @@ export interface NodesRead {
 
 const FRESH_MS = 2000;
 
-/** Makes a list that is cached for two seconds; simultaneous callers share one read. */
+/** Creates a node list that is cached for two seconds. Concurrent callers share one read. */
 export function createNodeList({ client, now }: { client: Pick<RingClient, 'read'>; now: () => number }): {
   nodesOf(service: string): Promise<NodesRead>;
-  /** Drops the cached list, after this process has changed it. */
+  /** Invalidates the cache. Call it after changing a node. */
   forget(): void;
 } {
-  /** `freshUntil` is of the monotonic clock: a clock that is set back does not prolong the cache. */
+  /** `freshUntil` uses the monotonic clock, so that setting the system clock back does not extend the TTL. */
   const lists = new Map<string, { readonly freshUntil: number; readonly read: Promise<NodesRead> }>();
   const read = async (service: string): Promise<NodesRead> => {
     const readAt = now();
@@ -40,7 +43,7 @@ export function createNodeList({ client, now }: { client: Pick<RingClient, 'read
       if (known !== undefined && performance.now() < known.freshUntil) return known.read;
       const list = { freshUntil: performance.now() + FRESH_MS, read: read(service) };
       lists.set(service, list);
-      // Current callers get the error; the next one reads again.
+      // Do not cache failures: current callers get the error, and the next caller reads again.
       list.read.catch(() => lists.delete(service));
       return list.read;
     },

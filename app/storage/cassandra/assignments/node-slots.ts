@@ -1,15 +1,18 @@
-/** Slots for users on nodes: a dbwriter borrows several of a node at once, and assigns them from memory. */
+/**
+ * Tracks storage node capacity as one slot per user. A dbwriter reserves slots in batches and hands them out from
+ * memory.
+ */
 
 import { catchUnavailable } from '../decision.ts';
 import type { StoreContext } from '../step.ts';
 import { type CountedNumber, changeNumber, numberHere } from './numbers.ts';
 
 /**
- * Capacity borrowed from a node at once, unless more users wait. A dbwriter that dies leaves the node looking this much fuller until the next
- * recount.
+ * Slots reserved per batch, unless more callers are waiting. If a dbwriter crashes, the node's load is too high by up
+ * to this many until the next recount.
  */
 const BORROWED = 50;
-/** Of the free slots, so that the last ones of a node are not spread over dbwriters that do not need them. */
+/** Maximum share of the free slots per batch, so that idle dbwriters do not hold a node's last slots. */
 const BORROWED_PART = 0.05;
 const TAKEN_FRESH_MS = 5000;
 
@@ -20,41 +23,41 @@ interface ServiceNode {
 
 export interface NodeSlots {
   /**
-   * Takes a slot for one user; `beyond` takes it from a full node too.
-   * @returns a function that returns the slot if it was not used; undefined when the node is full.
+   * Takes a slot for one user. With `beyond`, it may exceed the node's capacity.
+   * @returns a function that returns the slot if it goes unused; undefined if the node is full.
    */
   take(room: ServiceNode, options: { capacity: number; beyond: boolean }): Promise<ReturnSlot | undefined>;
-  /** Frees the slot of a user who has left the node. If the ring does not store that, the next recount corrects it. */
+  /** Frees the slot of a user who has left the node. If the write fails, the next recount corrects the load. */
   release(room: ServiceNode): Promise<void>;
-  /** Sets the number of used slots. Slots that dbwriters had borrowed become void, which each notices within seconds. */
+  /** Sets the number of used slots. This invalidates all reservations, which each dbwriter detects within seconds. */
   recount(room: ServiceNode, users: number): Promise<void>;
-  /** The used and borrowed slots of a node, as this region knew them some seconds ago. */
+  /** Returns the number of used and reserved slots, from a local read that is cached for a few seconds. */
   taken(room: ServiceNode): Promise<number>;
-  /** The same, read now from this region. */
+  /** Like `taken`, but bypasses the cache. */
   takenNow(room: ServiceNode): Promise<number>;
-  /** Returns all borrowed slots. */
+  /** Releases all reserved slots. */
   close(): Promise<void>;
 }
 
 export type ReturnSlot = () => void;
 
-/** The slots that this dbwriter has borrowed from one node. */
+/** The slots that this dbwriter has reserved on one node. */
 interface BorrowedSlots {
   readonly room: ServiceNode;
   left: number;
-  /** Slots taken from a full node, and returned since: they are not for new users. */
+  /** Returned slots that exceed the node's capacity. They are not available to new users. */
   leftBeyond: number;
-  /** The node's number of recounts when the slots were borrowed. */
+  /** The node's recount number when the slots were reserved. */
   recounts: number;
-  /** Callers that want a slot now, so that one refill is enough for all. */
+  /** Number of waiting callers, so that one refill can serve them all. */
   waiting: number;
   /** Resolves to false when the node had no free slots. */
   refill: Promise<boolean> | undefined;
-  /** Users who have left since the last write to the ring: users who leave at the same time are written as one change. */
+  /** Users who have left since the last counter update. Concurrent releases are batched into one write. */
   gone: number;
   release: Promise<void> | undefined;
   taken: Promise<number>;
-  /** Of the monotonic clock. */
+  /** Expiry of `taken`, on the monotonic clock. */
   takenFreshUntil: number;
 }
 
@@ -78,14 +81,17 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
     purses.set(id, purse);
     return purse;
   };
-  /** A recount counts users alone: returning slots that were borrowed before it would free slots of users. */
+  /**
+   * Discards the reservation after a recount. A recount includes only users, so releasing an older reservation would
+   * free slots that are in use.
+   */
   const learn = (purse: BorrowedSlots, { number, recounts }: CountedNumber): number => {
     if (recounts > purse.recounts) Object.assign(purse, { left: 0, leftBeyond: 0, recounts });
     return number;
   };
   const change = (purse: BorrowedSlots, next: (taken: number) => number | undefined) =>
     changeNumber(context, nameOf(purse.room), (counted) => next(learn(purse, counted)));
-  /** @returns a function that returns the borrowed capacity, unless a recount has voided it since */
+  /** @returns a function that puts one slot back in the pool, unless a recount has invalidated the reservation. */
   const giveBackTo = (purse: BorrowedSlots, part: 'left' | 'leftBeyond'): ReturnSlot => {
     const { recounts } = purse;
     return () => {
@@ -104,7 +110,7 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
       more = Math.max(0, Math.min(free, wanted));
       return more === 0 ? undefined : taken + more;
     });
-    // Void if the node was recounted before the answer came.
+    // The reservation is invalid if the node was recounted before the response arrived.
     if (purse.recounts === recounts) purse.left += more;
     return more > 0;
   };
@@ -137,7 +143,7 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
         await catchUnavailable(change(purse, (taken) => Math.max(0, taken - gone)));
       }
     } finally {
-      // Reset at once: a user who leaves later needs a new write.
+      // Reset synchronously, so that the next release starts a new write.
       purse.release = undefined;
     }
   };
@@ -169,7 +175,7 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
       if (performance.now() >= purse.takenFreshUntil) {
         purse.takenFreshUntil = performance.now() + TAKEN_FRESH_MS;
         purse.taken = takenNow(purse);
-        // Current callers get the error; the next one reads again.
+        // Do not cache failures: current callers get the error, and the next caller reads again.
         purse.taken.catch(() => {
           purse.takenFreshUntil = 0;
         });

@@ -1,4 +1,7 @@
-/** The steps on nodes in the ring: plain writes, so that a node can be revoked while another region is cut off. */
+/**
+ * Storage node operations on Cassandra. They use plain writes, so that a node can be revoked while another region is
+ * unreachable.
+ */
 
 import { SERVICE_PATTERNS } from '../../../assignments/services.ts';
 import type { AssignmentStore, NodeRecord } from '../../assignment-ports.ts';
@@ -29,7 +32,7 @@ export function createNodeSteps(context: NodeContext): NodeSteps {
   };
   const isKnown = async (service: string, node: string) =>
     (await freshNodesOf(service)).some((one) => one.node === node);
-  /** Writes only the given members: a revocation that this region has not received yet is not undone. */
+  /** Writes only the given fields, so that it cannot undo a revocation that has not yet replicated to this region. */
   const write = async (service: string, place: Pick<NodeRecord, 'node'> & Partial<NodeRecord>, removed?: boolean) => {
     const values = { service, ...nodeValues(place), removed };
     await client.write(ASSIGNMENT_STATEMENTS.writeNode, { ...values, written_at: client.timestamp() });
@@ -46,7 +49,7 @@ export function createNodeSteps(context: NodeContext): NodeSteps {
     addNode: async (service, { node, capacity }) => {
       if (SERVICE_PATTERNS[service] === undefined) return 'unknown-service';
       if (await isKnown(service, node)) return 'known-node';
-      // Users of an earlier node with this address have lost it.
+      // Setting `revokedAt` invalidates assignments to an earlier node with the same URL.
       await write(service, { node, capacity, closed: false, down: false, revokedAt: now() }, false);
       return 'added';
     },
@@ -96,7 +99,7 @@ export function createNodeSteps(context: NodeContext): NodeSteps {
   };
 }
 
-/** The entries of a node's directory: each uid that has data there. */
+/** Yields a node's rows in `node_users`, one for each uid that has data on the node. */
 export async function* directoryOf(
   client: AssignmentContext['client'],
   { service, node }: { readonly service: string; readonly node: string },

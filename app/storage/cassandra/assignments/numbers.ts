@@ -1,4 +1,4 @@
-/** Counters that all regions share, changed by compare and swap: used slots of nodes, and users' uids. */
+/** Global counters, updated by compare-and-swap: the used slots of each storage node, and the last allocated uid. */
 
 import { StoreUnavailable } from '../../errors.ts';
 import { numberOf, textOf } from '../columns.ts';
@@ -8,29 +8,29 @@ import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 
 const { readNumber: read, createNumber: create, changeNumber: change } = ASSIGNMENT_STATEMENTS;
 
-/** How often another dbwriter may be faster. */
+/** Maximum attempts when other dbwriters win the race. */
 const ATTEMPTS_MAX = 20;
-/** A change's id begins with the number of recounts, in so many hexadecimal digits, so that both change in one write. */
+/** The first hex digits of `change_id` hold the recount number, so that one write updates both. */
 const RECOUNTS_DIGITS = 8;
 
 export interface CountedNumber {
   readonly number: number;
-  /** How often it was recounted: slots that were taken before a recount are not returned. */
+  /** Number of recounts so far. Slots that were reserved before a recount must not be released. */
   readonly recounts: number;
 }
 
-/** A counter as this region knows it; 0 when it was never written. */
+/** Reads a counter in the local region. A counter that was never written is 0. */
 export async function numberHere({ client }: Pick<StoreContext, 'client'>, name: string): Promise<CountedNumber> {
   const [row] = await client.read(read, { name });
   return countedNumber(row);
 }
 
 /**
- * Changes a counter, which is 0 at first.
- * @param next returns the new value; undefined changes nothing.
- * @param options.isRecount the new value is independent of the old one
- * @returns the value before. If the answer to a write was lost, the counter may have been changed twice: a few uids or slots
- * are then never used.
+ * Updates a counter, which starts at 0.
+ * @param next returns the new value, or undefined to leave it unchanged.
+ * @param options.isRecount whether the new value is independent of the old one.
+ * @returns the previous value. If a response was lost, the update may have been applied twice, which wastes a few uids
+ * or slots.
  */
 export async function changeNumber(
   context: StoreContext,
@@ -56,7 +56,9 @@ export async function changeNumber(
     if (await swapRow(context, swap, deadline)) return before;
     await pause();
   }
-  throw new StoreUnavailable(`a number was changed by others ${ATTEMPTS_MAX} times: too many dbwriters for one node`);
+  throw new StoreUnavailable(
+    `a counter was modified concurrently ${ATTEMPTS_MAX} times: too many dbwriters for one storage node`,
+  );
 }
 
 function countedNumber(row: Row | undefined): CountedNumber {

@@ -1,4 +1,4 @@
-/** Finds a user of a service in the region's own ring nodes. */
+/** Reads a user's assignment from the local data center. */
 
 import { SERVICE_PATTERNS } from '../../../assignments/services.ts';
 import type { AssignmentReader, FoundUser, ServiceUser } from '../../assignment-ports.ts';
@@ -22,7 +22,7 @@ export async function findUser({ service, email }: ServiceUser, { read, nodesOf 
   return { pattern, user: assignmentOf(storedAssignment(row), nodes) };
 }
 
-/** Makes the reader of an open client. Closing the reader closes the client. */
+/** Creates a reader on a connected client. Closing the reader closes the client. */
 export function createCassandraAssignmentReader({
   client,
   now,

@@ -1,4 +1,6 @@
-/** All statements on users of services and on nodes, by name. Parameters are named as in the store's other statements. */
+/**
+ * CQL statements for assignments and storage nodes. Parameter names follow the conventions of the account statements.
+ */
 
 import { inserted, listed, namesOf, set } from '../mapping.ts';
 import { ASSIGNMENT, LEFT, NODE } from './columns.ts';

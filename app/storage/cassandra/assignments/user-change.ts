@@ -1,4 +1,7 @@
-/** The conditional write of a user's assignment, and the entries that are written before it so that no data on a node are forgotten. */
+/**
+ * Updates a user's assignment by LWT. Data left on the old node is queued for purging first, so that it is never
+ * orphaned.
+ */
 
 import type { ServiceUser } from '../../assignment-ports.ts';
 import { StoreUnavailable } from '../../errors.ts';
@@ -13,7 +16,7 @@ const { readAssignment: read, createAssignment: create, changeAssignment: change
 const DAY_MS = 86_400_000;
 const MS_DIGITS = 15;
 const BUCKETS = 64;
-/** How often another change may be faster. */
+/** Maximum attempts when concurrent writers win the race. */
 const CHANGES_MAX = 5;
 
 export async function readAssignment(
@@ -25,8 +28,8 @@ export async function readAssignment(
 }
 
 /**
- * Writes an assignment, if it has not changed since it was read. Of several simultaneous writers, one gets `true`.
- * `false` also if the assignment was written and then changed again before the outcome was known: the caller decides anew.
+ * Writes an assignment if it has not changed since it was read. If writers race, one gets `true`. Also returns `false`
+ * if the write was applied but overwritten before its outcome was known; the caller must then read and decide again.
  */
 export async function replaceAssignment(
   context: StoreContext,
@@ -44,8 +47,9 @@ export async function replaceAssignment(
 }
 
 /**
- * Changes a user's assignment, and tries again when another writer was faster. If the user leaves a node, the slot there is freed.
- * @param change returns the new assignment; undefined changes nothing. @returns the assignment afterwards; undefined for an unknown user.
+ * Updates a user's assignment, retrying on conflict. If the user leaves a node, frees the slot on it.
+ * @param change returns the new assignment, or undefined to leave it unchanged.
+ * @returns the resulting assignment; undefined for an unknown user.
  */
 export async function changeAssignment(
   context: StoreContext & { readonly slots: Pick<NodeSlots, 'release'> },
@@ -56,7 +60,8 @@ export async function changeAssignment(
     const stored = await readAssignment(context, user);
     const changed = stored && change(stored);
     if (stored === undefined || changed === undefined) return stored;
-    // Written before the change: if the writer died between the two, the data would otherwise stay on the node for ever.
+    // Queue the purge first. In the other order, a crash between the two writes would leave the data on the node
+    // forever.
     const leaves = hasLeft(changed, stored.uid) && !hasLeft(stored, stored.uid);
     if (leaves) await writeLeftData(context, user, stored);
     const next = { ...changed, changeId: context.newId() };
@@ -64,17 +69,17 @@ export async function changeAssignment(
     if (leaves) await context.slots.release({ service: user.service, node: stored.node });
     return next;
   }
-  throw new StoreUnavailable(`a user's assignment changed ${CHANGES_MAX} times while it was to be changed: try again`);
+  throw new StoreUnavailable(`the user's assignment was modified concurrently ${CHANGES_MAX} times: try again`);
 }
 
-/** Lists a user's data for purging; the purge checks the user's assignment before it deletes them. */
+/** Queues a user's data for purging. The purge rechecks the assignment before it deletes anything. */
 export async function writeLeftData(
   { client, now }: StoreContext,
   { service, email }: ServiceUser,
   stored: StoredAssignment,
 ): Promise<void> {
   const { uid } = stored;
-  // The data are already listed.
+  // Already queued.
   if (hasLeft(stored, uid)) return;
   const at = now();
   const day = Math.floor(at / DAY_MS);
@@ -84,22 +89,22 @@ export async function writeLeftData(
   await client.write(ASSIGNMENT_STATEMENTS.writeLeftData, { ...values, written_at: client.timestamp() });
 }
 
-/** The day in whose list an entry is. */
+/** Returns the day partition that holds a cursor's entry. */
 export function dayOf(cursor: string): number {
   return Math.floor(Number(cursor.slice(0, MS_DIGITS)) / DAY_MS);
 }
 
-/** The beginning of all cursors of a time. */
+/** Returns the cursor prefix for a time. */
 export function cursorAt(ms: number): string {
   return String(Math.max(0, ms)).padStart(MS_DIGITS, '0');
 }
 
-/** The partition of a node's directory that a user is in. */
+/** Returns the `node_users` bucket of a uid. */
 export function bucketOf(uid: number): number {
   return uid % BUCKETS;
 }
 
-/** The next partition; undefined after the last. */
+/** Returns the next bucket, or undefined after the last. */
 export function nextBucket(bucket: number): number | undefined {
   return bucket + 1 < BUCKETS ? bucket + 1 : undefined;
 }

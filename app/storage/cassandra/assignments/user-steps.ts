@@ -1,4 +1,4 @@
-/** The steps that change a user's assignment in the ring: each one conditional write that all regions agree on. */
+/** Operations on a user's assignment in Cassandra. Each change is one global LWT. */
 
 import { clientStatesBefore, RETIRED_GENERATION } from '../../../assignments/decide-user.ts';
 import { leastUid } from '../../../assignments/least-uid.ts';
@@ -15,7 +15,7 @@ import { findUser } from './reader.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 import { bucketOf, changeAssignment, readAssignment, replaceAssignment, writeLeftData } from './user-change.ts';
 
-/** A dbwriter reserves so many uids at once; those that are left when it ends are never used. */
+/** Number of uids that a dbwriter reserves at a time. Uids that remain when it exits are never used. */
 const UIDS_AT_ONCE = 100;
 
 export interface AssignmentContext extends StoreContext {
@@ -77,7 +77,7 @@ export function createUserSteps(context: AssignmentContext): UserSteps {
   };
 }
 
-/** Uids for new users, reserved in blocks, one block at a time: no two dbwriters use the same. */
+/** Creates a uid allocator. It reserves one block at a time, so that no two dbwriters issue the same uid. */
 function createUids(context: StoreContext): (service: string) => Promise<number> {
   const blocks = new Map<string, { readonly uids: number[]; refill: Promise<void> | undefined }>();
   return async (service) => {
@@ -112,12 +112,12 @@ async function assignUser(
   if ((stored?.changeId ?? '') !== (seen?.version ?? '')) return { outcome: 'moved' };
   const list = await nodesOf(service);
   const { nodes, readAt } = list;
-  // Checked with the current list of nodes, not that of `seen`: the user's node may have been revoked since.
+  // Use the current node list, because the user's node may have been revoked since `seen` was read.
   const known = assignmentOf(stored, list);
   const address = node ?? (known?.hasNode === true ? known.node : undefined);
   const wanted = nodes.find((one) => one.node === address);
   if (node !== undefined && wanted === undefined) return { outcome: 'unknown-node' };
-  // Users keep the node that has their data, even if it was revoked since.
+  // A user still holds a slot on the node that has their data, even if that node was revoked.
   const held = stored === undefined || hasLeft(stored, stored.uid) ? undefined : stored.node;
   const taken =
     wanted === undefined
@@ -158,8 +158,9 @@ interface Placing {
 }
 
 /**
- * Writes a new assignment over the stored one. Its slot, and its entry in the node's directory, stay unless the write certainly failed.
- * @returns false when another change came first.
+ * Replaces the stored assignment. The slot and the `node_users` entry are rolled back only if the write definitely
+ * failed.
+ * @returns false if a concurrent change won.
  */
 async function assignNode(
   context: AssignmentContext,
@@ -176,11 +177,13 @@ async function assignNode(
     placed = await catchUnavailable(replaceAssignment(context, user, { seenId: stored?.changeId ?? '', next }));
     if (placed === true) return true;
     if (placed instanceof StoreUnavailable && placed.outcomeUnknown) throw placed;
-    // The write may have succeeded, and been changed again before its outcome was known: then the user has the uid.
+    // The write may have been applied and then overwritten before its outcome was known. In that case the user has the
+    // new uid.
     if (placed === false && (await readAssignment(context, user))?.uid === next.uid) return false;
     await client.write(ASSIGNMENT_STATEMENTS.dropNodeUser, { ...entry, written_at: client.timestamp() });
   } catch (error) {
-    // The outcome is unknown. A purge resolves it: if the user has another uid, it removes the entry, and the recount after it frees the slot.
+    // The outcome is unknown, so let the purge resolve it: if the user has another uid, the purge removes the entry and
+    // its recount frees the slot.
     await writeLeftData(context, user, next).catch(() => undefined);
     throw error;
   }
@@ -189,7 +192,10 @@ async function assignNode(
   return false;
 }
 
-/** Takes a slot on the node with the smallest part of its capacity in use, or, at random, on the next one: so that not all users get the same. */
+/**
+ * Takes a slot on one of the two least utilized nodes, chosen at random to spread new users. Falls back to the other
+ * nodes in order.
+ */
 async function chooseNode(
   context: AssignmentContext,
   {

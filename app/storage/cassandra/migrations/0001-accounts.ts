@@ -1,4 +1,7 @@
-/** Accounts and their claims, tokens, devices, abuse limits, events and fences. */
+/**
+ * Creates the tables for accounts, tokens, devices, rate limits, events and fences. The statements are checksummed,
+ * including their table comments.
+ */
 
 import type { Migration } from './list.ts';
 import { byTime, MOSTLY_READ, READ_AND_WRITTEN, table } from './table.ts';

@@ -1,4 +1,7 @@
-/** Users of services, the nodes that have their data, the data that they left there, and the lease for reading the feed of events. */
+/**
+ * Creates the tables for storage nodes, user assignments, the purge queue and feed leases. The statements are
+ * checksummed, including their table comments.
+ */
 
 import type { Migration } from './list.ts';
 import { MOSTLY_READ, READ_AND_WRITTEN, table } from './table.ts';

@@ -1,4 +1,4 @@
-/** Refresh tokens beside sessions, the list of an account's sessions, and messages between devices. */
+/** Adds refresh token columns to sessions, the per-account session index, and device message queues. */
 
 import type { Migration } from './list.ts';
 import { READ_AND_WRITTEN, table } from './table.ts';
@@ -6,7 +6,7 @@ import { READ_AND_WRITTEN, table } from './table.ts';
 export const oauth: Migration = {
   number: 3,
   name: 'oauth',
-  // Older releases read refresh tokens as sessions whose key nobody has.
+  // Older releases read a refresh token as a session that no client has the key for.
   compatibleWith: 2,
   statements: [
     'ALTER TABLE picl.sessions ADD IF NOT EXISTS (client_id text, scope text)',

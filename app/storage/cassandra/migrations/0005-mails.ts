@@ -1,4 +1,4 @@
-/** Mails that have not been sent yet. */
+/** Creates the outgoing email queue. */
 
 import type { Migration } from './list.ts';
 import { byTime, READ_AND_WRITTEN, table } from './table.ts';

@@ -1,4 +1,4 @@
-/** When a session last got a token for Firefox Sync. */
+/** Adds the time at which a session last obtained a Firefox Sync token. */
 
 import type { Migration } from './list.ts';
 

@@ -1,4 +1,4 @@
-/** Every step of the ring's schema, in order, with a hash that distinguishes steps with one number. */
+/** The ordered list of Cassandra migrations, and the checksum that detects a modified one. */
 
 import { createHash } from 'node:crypto';
 import { accounts } from './0001-accounts.ts';
@@ -9,15 +9,18 @@ import { mails } from './0005-mails.ts';
 import { syncTimes } from './0006-sync-times.ts';
 import { lineage } from './0007-lineage.ts';
 
-/** A step that has run anywhere never changes; a new one gets the next number. */
+/** Never edit a migration that has run anywhere. Add one with the next number instead. */
 export interface Migration {
-  /** 1 for the first step, then one more for each. */
+  /** Sequential, starting at 1. */
   readonly number: number;
   /** As in the file's name. */
   readonly name: string;
-  /** The lowest last step of a release that can use the schema after this step: the step's own number if older releases cannot. */
+  /**
+   * A release must know at least this migration to use the resulting schema. For a breaking change, this equals
+   * `number`.
+   */
   readonly compatibleWith: number;
-  /** CQL that can be run again after it ran in part: `IF NOT EXISTS`, `IF EXISTS`. */
+  /** Idempotent CQL (`IF NOT EXISTS`, `IF EXISTS`), so that an interrupted migration can be rerun. */
   readonly statements: readonly string[];
 }
 
@@ -28,7 +31,7 @@ export function titleOf({ number, name }: Pick<Migration, 'number' | 'name'>): s
   return `${String(number).padStart(4, '0')}-${name}`;
 }
 
-/** SHA-256 of a step's statements, in hex. */
+/** SHA-256 of a migration's statements, in hex. */
 export function digestOf({ statements }: Migration): string {
   return createHash('sha256').update(JSON.stringify(statements)).digest('hex');
 }

@@ -1,20 +1,22 @@
-/** Makes the tables of the ring. Steps that have run never change, so neither do these functions. */
+/**
+ * Builds CREATE TABLE statements for migrations. Applied migrations are checksummed, so the output must never change.
+ */
 
-/** Plain writes, which two regions may make at once, and conditional writes never mix: each table has one kind, and its comment says which. */
+/** Options for all tables. A table takes either plain writes or LWTs, never both; its CQL comment says which. */
 const COMMON = [
-  // Rows are small and read one at a time: a large chunk would be read and decompressed for nothing.
+  // Rows are small and read one at a time, so larger chunks would waste I/O and decompression.
   "compression = {'class': 'LZ4Compressor', 'chunk_length_in_kb': 4}",
   // Ten days: repairs run every three days. No revocation depends on a tombstone.
   'gc_grace_seconds = 864000',
-  // A replica that is slower than 99 of 100 reads is not awaited.
+  // Query another replica when a read exceeds the p99 latency.
   "speculative_retry = '99p'",
 ];
-/** Tables that most requests read, and few write: few files for each read. */
+/** For read-heavy tables: leveled compaction minimizes the SSTables per read. */
 export const MOSTLY_READ = "compaction = {'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'L4'}";
-/** Tables that are written about as often as read, and whose rows expire. */
+/** For tables with mixed reads and writes whose rows expire: tiered compaction. */
 export const READ_AND_WRITTEN = "compaction = {'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'T4'}";
 
-/** Tables whose rows are only appended, or expire within hours: whole files expire. */
+/** For append-only or short-lived rows: time-window compaction drops whole SSTables as they expire. */
 export function byTime(unit: 'HOURS' | 'DAYS', size: number): string {
   return `compaction = {'class': 'TimeWindowCompactionStrategy', 'compaction_window_unit': '${unit}', 'compaction_window_size': ${size}}`;
 }

@@ -1,11 +1,14 @@
-/** Data that users left on nodes: rows of replaced assignments in a SQL store. They outlive the data, since they show which credentials have ended. */
+/**
+ * The purge queue in a SQL store, which consists of replaced assignments. The rows are retained after a purge, because
+ * they record which credentials are revoked.
+ */
 
 import { sql } from 'kysely';
 import type { AssignmentStore } from '../../assignment-ports.ts';
 import type { SqlConnection } from '../dialect/dialect.ts';
 import { storeStep } from '../unavailable.ts';
 
-/** Marks a row whose data are purged. */
+/** Marks a row whose data has been purged. */
 const NO_NODE = 0;
 
 export function createLeftDataSteps({ database }: SqlConnection): Pick<AssignmentStore, 'leftData' | 'forgetData'> {

@@ -1,4 +1,6 @@
-/** The steps that follow a server to another name in a SQL store: each is one transaction. */
+/**
+ * Renames users and storage nodes in a SQL store when a server's host name changes. Each operation is one transaction.
+ */
 
 import type { AssignmentStore } from '../../assignment-ports.ts';
 import type { SqlStoreContext } from '../store.ts';
@@ -54,7 +56,7 @@ export function createMoveSteps({ connection: { database }, now }: SqlStoreConte
           .where('created_at', '<=', source.revokedBefore)
           .execute();
         for (const { uid } of revoked) await leaveNodes(transaction, { uids: [uid], leftAt: now() });
-        // A revocation of the target concerned only the users that it had then.
+        // An earlier revocation of the target node must not apply to the moved users.
         await transaction
           .updateTable('users')
           .set({ created_at: target.revokedBefore + 1 })

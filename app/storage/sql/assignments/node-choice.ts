@@ -1,9 +1,9 @@
-/** Chooses a node for a user, and counts the free capacity of nodes. */
+/** Chooses a storage node for a user, and tracks the free capacity of nodes. */
 
 import { sql, type Transaction } from 'kysely';
 import type { Tables } from '../schema.ts';
 
-/** The part of a node's capacity that is released at a time: a new node does not get all new users at once. */
+/** The share of a node's capacity that is released at a time, so that a new node does not receive all new users. */
 const RELEASED_PART = 0.1;
 
 export interface ChosenNode {
@@ -14,8 +14,8 @@ export interface ChosenNode {
 }
 
 /**
- * The node of a service with the smallest part of its capacity in use; undefined when none has room.
- * @param held nodes on which the user already has a slot: they have room for this user, however full they are.
+ * Returns the least utilized node of a service, or undefined if all are full.
+ * @param held nodes on which the user already has a slot. They qualify even when full.
  */
 export async function chooseNode(
   transaction: Transaction<Tables>,
@@ -39,7 +39,7 @@ export async function chooseNode(
   return best();
 }
 
-/** A node by its address, full or not. */
+/** Finds a node by URL, even if it is full. */
 export function findNode(
   transaction: Transaction<Tables>,
   service: string,
@@ -66,7 +66,7 @@ export async function takeSlot(transaction: Transaction<Tables>, nodeId: number)
     .execute();
 }
 
-/** Marks data of users as left behind, unless they already are: from then on the users occupy no slot on their nodes. */
+/** Marks assignments as replaced and frees their slots. Skips those that are already replaced. */
 export async function leaveNodes(
   transaction: Transaction<Tables>,
   { uids, leftAt }: { readonly uids: readonly number[]; readonly leftAt: number },
@@ -88,7 +88,7 @@ export async function leaveNodes(
   }
 }
 
-/** The capacity that is released at once. */
+/** Returns the number of slots that are released at a time. */
 export function releasedOf(capacity: number): number {
   return Math.ceil(capacity * RELEASED_PART);
 }

@@ -1,4 +1,4 @@
-/** The steps on nodes in a SQL store. */
+/** Storage node operations in a SQL store. */
 
 import { sql } from 'kysely';
 import type { AssignmentStore } from '../../assignment-ports.ts';
@@ -51,7 +51,7 @@ export function createNodeSteps({ connection: { database }, now }: SqlStoreConte
         if (found === undefined) return 'unknown-node';
         await transaction
           .updateTable('nodes')
-          // Undefined members are not set. The free part of a new capacity is released when it is next needed.
+          // Kysely skips undefined fields. After a capacity change, free slots are released on demand.
           .set({ node, capacity, available: capacity && 0, backoff: asNumber(closed), downed: asNumber(down) })
           .where('id', '=', found.id)
           .execute();

@@ -1,4 +1,4 @@
-/** Finds a user of a service, with node and service, in one statement. */
+/** Reads a user's assignment, node and service from a SQL store in one query. */
 
 import { type CompiledQuery, sql, type Transaction } from 'kysely';
 import { RETIRED_GENERATION } from '../../../assignments/decide-user.ts';
@@ -7,14 +7,14 @@ import type { SqlConnection } from '../dialect/dialect.ts';
 import type { Database, Tables } from '../schema.ts';
 import { storeStep } from '../unavailable.ts';
 
-/** Rows read for one user: the current one and older ones, whose client states are refused. */
+/** Maximum rows read per user: the current row, and older rows whose client states must be rejected. */
 const ROWS_MAX = 100;
 
-/** Makes the reader of an open connection. Closing the reader closes the connection. */
+/** Creates a reader on an open connection. Closing the reader closes the connection. */
 export function createAssignmentReader(connection: SqlConnection): AssignmentReader {
   let prepared: ((parameters: readonly unknown[]) => Promise<readonly UserRow[]>) | undefined;
   const findUser = async ({ email, service }: ServiceUser) => {
-    // Compiled at the first use: a reader may be made before the store's tables exist.
+    // Prepared lazily, because the reader may be created before the tables exist.
     prepared ??= connection.prepareAll(userQuery(connection.database, { email: '', service: '' }).compile());
     return foundUser(await prepared([email, service]));
   };
@@ -25,7 +25,7 @@ export function createAssignmentReader(connection: SqlConnection): AssignmentRea
   };
 }
 
-/** The same within a transaction. */
+/** Finds a user within a transaction. */
 export async function findUserIn(transaction: Transaction<Tables>, user: ServiceUser): Promise<FoundUser> {
   return foundUser(await userQuery(transaction, user).execute());
 }
@@ -47,7 +47,7 @@ function userQuery(database: Database, { email, service }: ServiceUser) {
 
 type UserRow = ReturnType<ReturnType<typeof userQuery>['compile']> extends CompiledQuery<infer Row> ? Row : never;
 
-/** The current one of a user's rows has the highest generation and, among several, is the newest; the others have old client states. */
+/** The current row is the newest one with the highest generation. The other rows supply the old client states. */
 function foundUser(rows: readonly UserRow[]): FoundUser {
   const pattern = rows[0]?.pattern ?? undefined;
   const [current, ...older] = rows.length > 1 ? [...rows].sort(byGeneration) : rows;
@@ -73,7 +73,7 @@ function foundUser(rows: readonly UserRow[]): FoundUser {
   };
 }
 
-/** Rows of one generation keep their order, the newest first. */
+/** The sort is stable, so rows of the same generation stay newest first. */
 function byGeneration(left: UserRow, right: UserRow): number {
   return Number(BigInt(right.generation ?? 0) - BigInt(left.generation ?? 0));
 }

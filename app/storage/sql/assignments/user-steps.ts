@@ -1,4 +1,4 @@
-/** The steps that change a user's assignment in a SQL store. */
+/** Operations on a user's assignment in a SQL store. */
 
 import { sql, type Transaction } from 'kysely';
 import { RETIRED_GENERATION, type UserClaims } from '../../../assignments/decide-user.ts';
@@ -30,7 +30,7 @@ export function createUserSteps(context: SqlStoreContext): UserSteps {
   const inTransaction = transactionsOf(connection.database);
   return {
     ...createMoveSteps(context),
-    // There are no other regions to ask.
+    // A SQL store has one region, so every read is authoritative.
     confirmedUser: createAssignmentReader(connection).findUser,
 
     raiseUser: (user, { seen, claims }) =>
@@ -71,7 +71,7 @@ export function createUserSteps(context: SqlStoreContext): UserSteps {
   };
 }
 
-/** The steps that end credentials, within a transaction. @param now ms since the epoch */
+/** Returns the revocation operations, bound to a transaction. @param now epoch ms. */
 export function credentialStepsIn(transaction: Transaction<Tables>, now: number): CredentialSteps {
   return {
     retireUser: async (email) => {
@@ -80,7 +80,8 @@ export function credentialStepsIn(transaction: Transaction<Tables>, now: number)
       await leaveNodes(transaction, { uids, leftAt: now });
       return uids.length > 0 ? 'retired' : 'unknown-user';
     },
-    // One below the new generation: the first proof with the new one must still count as newer, since it may have a new client state.
+    // Store `generation - 1`: the first credential with the new generation must still count as newer, because it may
+    // carry a new client state.
     endOlderCredentials: async (email, { generation }) => {
       await transaction
         .updateTable('users')
@@ -92,7 +93,10 @@ export function credentialStepsIn(transaction: Transaction<Tables>, now: number)
   };
 }
 
-/** The row of a user at each service with which the next proof is compared, even if the user was taken off the node. */
+/**
+ * Returns the uid of the user's newest row for each service. The next credential is compared with that row, even if the
+ * user is unassigned.
+ */
 async function newestRows(transaction: Transaction<Tables>, email: string): Promise<readonly number[]> {
   const rows = await transaction
     .selectFrom('users')
@@ -103,7 +107,7 @@ async function newestRows(transaction: Transaction<Tables>, email: string): Prom
   return rows.map(({ uid }) => uid);
 }
 
-/** The rows of a user's data that are not left behind yet: one, unless the user is new. */
+/** A user's assignments that are not yet replaced: one, or none for a new user. */
 type Held = readonly { readonly uid: number; readonly nodeid: number }[];
 
 function heldNodes(transaction: Transaction<Tables>, { service, email }: ServiceUser): Promise<Held> {
@@ -147,7 +151,7 @@ async function insertUser(transaction: Transaction<Tables>, { user, claims, plac
     .where('email', '=', user.email)
     .where('service', '=', place.service)
     .executeTakeFirstOrThrow();
-  // Later than the user's previous row and the node's last revocation, whatever the clock says.
+  // Must be later than the user's previous row and the node's last revocation, even if the clock went back.
   const createdAt = Math.max(now, Number(last ?? 0) + 1, place.revokedBefore + 1);
   await leaveNodes(transaction, { uids: held.map(({ uid }) => uid), leftAt: createdAt });
   await takeSlot(transaction, place.id);

@@ -1,17 +1,17 @@
-/** Our additions to kysely's SQL dialects: how their errors are distinguished, and a short way for the most frequent reads. */
+/** The interface that each SQL dialect adds to kysely: error classification, and a fast path for frequent reads. */
 
 import type { CompiledQuery } from 'kysely';
 import type { Database } from '../schema.ts';
 
 export interface SqlConnection {
-  /** Transactions are serializable, also across processes: steps that read before they write rely on it. */
+  /** Transactions must be serializable, including across processes. Read-then-write operations rely on this. */
   readonly database: Database;
   /**
-   * Prepares a query once, to be run with new parameters each time. Kysely builds and compiles a query at each use, which
-   * costs more than the read itself: too much for status polls. Sees all committed data, and no other.
+   * Prepares a single-row query for repeated use. Kysely otherwise compiles a query on every call, which costs more
+   * than the read and is too slow for status polls. The query sees only committed data.
    */
   prepareFirst<Row>(query: CompiledQuery<Row>): (parameters: readonly unknown[]) => Promise<Row | undefined>;
-  /** The same for a query of several rows. */
+  /** Like `prepareFirst`, but returns all rows. */
   prepareAll<Row>(query: CompiledQuery<Row>): (parameters: readonly unknown[]) => Promise<readonly Row[]>;
   /** Whether an error means that a row with that key already exists. */
   isUniqueViolation(error: unknown): boolean;

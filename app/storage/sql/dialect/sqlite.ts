@@ -1,4 +1,4 @@
-/** The embedded dialect: node:sqlite under kysely. One file, write-ahead log, safe to kill at any moment. */
+/** The SQLite dialect: kysely on node:sqlite, with one crash-safe database file in WAL mode. */
 
 import { dirname } from 'node:path';
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
@@ -16,7 +16,10 @@ import { handOver, ownerOfFolder } from '../../../platform/file-owner.ts';
 import type { Tables } from '../schema.ts';
 import type { SqlConnection } from './dialect.ts';
 
-/** Longest wait for another process's lock: a checkpoint, a recovery or a backup, never another writer. The whole process is blocked meanwhile. */
+/**
+ * Busy timeouts. The lock holder is a checkpoint, recovery or backup, never another writer. Waiting blocks the event
+ * loop.
+ */
 const WRITER_BUSY_MS_MAX = 2000;
 const READER_BUSY_MS_MAX = 500;
 const STATEMENTS_MAX = 256;
@@ -42,11 +45,12 @@ interface SqliteOptions {
   readonly readOnly: boolean;
 }
 
-/** Opens an embedded database. @throws what SQLite throws: the caller turns it into StoreUnavailable. */
+/** Opens a SQLite database. @throws SQLite's errors, which the caller converts to StoreUnavailable. */
 export function openSqlite({ file, readOnly }: SqliteOptions): SqlConnection {
   const sqlite = readOnly ? openForReading(file) : openForWriting(file);
   const database = new Kysely<Tables>({ dialect: new EmbeddedDialect(sqlite) });
-  // A separate connection, since reads on the writer's would see uncommitted data of an open transaction.
+  // Reads use a separate connection, because the writer's connection would expose an open transaction's uncommitted
+  // data.
   let reads = readOnly ? sqlite : undefined;
   let closed = false;
   const prepare = (query: { sql: string }) => {
@@ -82,8 +86,9 @@ export function openSqlite({ file, readOnly }: SqliteOptions): SqlConnection {
 }
 
 /**
- * Makes a statement return arrays: for an object, node:sqlite creates each column's name anew, and a hash table that is slow to read.
- * @returns a function that converts such an array to a row
+ * Switches a statement to array results. For object results, node:sqlite recreates every column name and builds a slow
+ * dictionary-mode object.
+ * @returns a function that converts such an array to a row.
  */
 function readsArrays<Row>(statement: StatementSync): (values: unknown) => Row {
   statement.setReturnArrays(true);
@@ -107,7 +112,7 @@ function openForWriting(file: string): DatabaseSync {
   try {
     // Under root, SQLite gives its -wal and -shm files the owner of the database.
     handOver(file, ownerOfFolder(dirname(file)));
-    // FULL: an acknowledged write survives a crash of the machine, and not only of the process.
+    // With FULL, an acknowledged write survives a host crash as well as a process crash.
     sqlite.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA journal_size_limit = ${LOG_BYTES_KEPT};
       PRAGMA cache_size = -${CACHE_KIB}; PRAGMA foreign_keys = OFF`);
   } catch (error) {
@@ -117,7 +122,7 @@ function openForWriting(file: string): DatabaseSync {
   return sqlite;
 }
 
-/** Kysely's dialect over node:sqlite, with transactions that take the write lock at once, and a schema that changes within one. */
+/** Kysely's SQLite dialect on node:sqlite, with BEGIN IMMEDIATE and transactional DDL. */
 class EmbeddedDialect extends SqliteDialect {
   readonly #sqlite: DatabaseSync;
   constructor(sqlite: DatabaseSync) {
@@ -133,7 +138,7 @@ class EmbeddedDialect extends SqliteDialect {
 }
 
 class EmbeddedAdapter extends SqliteAdapter {
-  // Otherwise a process that is killed during a migration would leave half of it, and the migration could not be continued.
+  // Otherwise a crash would leave a half-applied migration that cannot be resumed.
   override get supportsTransactionalDdl() {
     return true;
   }
@@ -146,12 +151,12 @@ class EmbeddedDriver extends SqliteDriver {
     this.#sqlite = sqlite;
   }
   override async beginTransaction(connection: DatabaseConnection) {
-    // A transaction that could not be rolled back, because the disk failed just then, must not block all that follow.
+    // Clean up a transaction whose rollback failed on a disk error, so that it does not block all later ones.
     if (this.#sqlite.isTransaction) await connection.executeQuery(CompiledQuery.raw('rollback'));
     await connection.executeQuery(CompiledQuery.raw('begin immediate'));
   }
   override async rollbackTransaction(connection: DatabaseConnection) {
-    // SQLite rolls back by itself when a disk is full or fails.
+    // SQLite rolls back automatically on disk-full and I/O errors.
     if (this.#sqlite.isTransaction) await connection.executeQuery(CompiledQuery.raw('rollback'));
   }
 }
@@ -174,9 +179,9 @@ function adapted(sqlite: DatabaseSync): SqliteDatabase {
 }
 
 /**
- * Takes the right to write to a file for as long as this process lives, by a lock that the system releases when the process ends.
+ * Takes the exclusive writer lock of a database. The OS releases it when the process exits.
  * @returns a function that releases the lock.
- * @throws LockHeld when another process has the lock, and Error when the lock file cannot be used.
+ * @throws LockHeld if another process holds the lock, or Error if the lock file is unusable.
  */
 export function lockForWriting(file: string): () => void {
   let lock: DatabaseSync;
@@ -198,7 +203,7 @@ export function lockForWriting(file: string): () => void {
   };
 }
 
-/** Prepared statements by their text; the least recently used one is dropped first. */
+/** An LRU cache of prepared statements, keyed by SQL text. */
 function statementCache(sqlite: DatabaseSync): (sql: string) => StatementSync {
   const statements = new LRUCache<string, StatementSync>({ max: STATEMENTS_MAX });
   return (sql) => {

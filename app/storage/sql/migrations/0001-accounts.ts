@@ -1,4 +1,4 @@
-/** Accounts, their tokens and devices, the abuse limits and the events. */
+/** Creates the tables for accounts, tokens, devices, rate limits and events. */
 
 import type { Kysely } from 'kysely';
 
@@ -37,7 +37,7 @@ export async function up(database: Kysely<unknown>): Promise<void> {
     .addColumn('deadAt', 'bigint')
     .execute();
   await schema.createIndex('sessionsByAccount').on('sessions').column('uid').execute();
-  // One index finds dead rows by age, and living sessions without a device by their last use.
+  // This index serves two pruning queries: revoked sessions by age, and live sessions without a device by last use.
   await schema
     .createIndex('sessionsByDeathAndUse')
     .on('sessions')

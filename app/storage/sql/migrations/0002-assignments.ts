@@ -1,4 +1,7 @@
-/** Services, their nodes and users: the tables of Mozilla's token server, column for column, our additions, and the lease for reading the feed. */
+/**
+ * Creates the tables of Mozilla's token server with identical columns, plus our own for node revocation and feed
+ * leases.
+ */
 
 import type { Kysely } from 'kysely';
 

@@ -1,4 +1,4 @@
-/** Refresh tokens beside sessions, and messages between devices. */
+/** Adds refresh token columns to sessions, and device message queues. */
 
 import type { Kysely } from 'kysely';
 

@@ -1,4 +1,4 @@
-/** The spelling of its address with which an account's password was right. */
+/** Adds the email spelling with which an account's password was verified. */
 
 import type { Kysely } from 'kysely';
 

@@ -1,4 +1,4 @@
-/** Mails that have not been sent yet. */
+/** Creates the outgoing email queue. */
 
 import type { Kysely } from 'kysely';
 

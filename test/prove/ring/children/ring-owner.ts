@@ -1,4 +1,4 @@
-/** A program that takes a ring of its own, starts its two nodes, tells where it is, and waits to be killed. */
+/** Child process that starts a private two-node cluster, prints its directory, and waits to be killed. */
 
 import { dirname } from 'node:path';
 import { startRing } from '../../../../tools/prove/ring/use-ring.ts';

@@ -1,7 +1,7 @@
-/** A process that writes accounts until it is killed, and prints the number of each once its write was acknowledged. */
+/** Child process that writes accounts until it is killed, and prints each number once its writes are acknowledged. */
 
-// Run by durability.test.ts and disk-full.test.ts, with a file and the first number. A write that is refused prints its
-// error's name.
+// Arguments: the database file and the first number. A failed write prints the error's name. Used by
+// durability.system.test.ts and disk-full.test.ts.
 
 import { flushCompileCache } from 'node:module';
 import { accountOf, BIRTH, eventOf, passwordOf, sessionOf } from '../../records.ts';
@@ -10,7 +10,7 @@ import { openEmbedded } from '../temporary.ts';
 const [, , file = '', first = '0'] = process.argv;
 const store = openEmbedded(file);
 await store.ping();
-// Who is killed writes none at its end, and the next one would compile everything again.
+// A killed process does not save its compile cache, so flush it now to speed up the next start.
 flushCompileCache();
 for (let number = Number(first); ; number += 1) {
   const account = accountOf(number);

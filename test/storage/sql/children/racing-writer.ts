@@ -1,7 +1,7 @@
-/** A process that takes steps of a store while another one takes the same. */
+/** Child process that races another process on the same store operations. */
 
-// Run by processes.test.ts with a file, its own number and the rounds. It leaves out the lock that keeps a second dbwriter away, so
-// that the transactions alone have to hold. Prints its answers as JSON.
+// Arguments: the database file, the process number and the rounds. It skips the writer lock, so that only transactions
+// prevent conflicts, and prints its results as JSON. Used by processes.test.ts.
 
 import { openSqlite } from '../../../../app/storage/sql/dialect/sqlite.ts';
 import { createSqlStore } from '../../../../app/storage/sql/store.ts';

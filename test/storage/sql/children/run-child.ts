@@ -1,4 +1,4 @@
-/** Runs one of the programs beside this file as a process of its own, and reads what it prints. */
+/** Spawns a program from this directory and collects its output. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
@@ -8,15 +8,15 @@ const LINES_MS_MAX = 20_000;
 interface Child {
   readonly process: ChildProcess;
   readonly lines: string[];
-  /** Waits for a state of the lines. @throws when it does not come, with what the child complained of */
+  /** Waits until the output satisfies a condition. @throws with the child's stderr on timeout or exit. */
   until(what: string, holds: (lines: readonly string[]) => boolean): Promise<void>;
-  /** Ends it without a chance to stop anything. */
+  /** Sends SIGKILL. */
   kill(): Promise<void>;
-  /** Waits for its end. @throws when it failed, with what it complained of */
+  /** Waits for the exit. @throws with the child's stderr if it failed. */
   ended(): Promise<void>;
 }
 
-/** @param shell runs before the program, in the same process: limits that it is to live under */
+/** @param shell a command to run before `exec`, for example to set resource limits. */
 export function runChild(name: string, parameters: readonly string[], { shell = ':' } = {}): Child {
   const program = join(process.cwd(), 'test/storage/sql/children', name);
   const child = spawn(
@@ -62,7 +62,7 @@ export function runChild(name: string, parameters: readonly string[], { shell = 
     },
     ended: async () => {
       await closed;
-      if (child.exitCode !== 0) throw new Error(`${name} ended with ${child.exitCode}: ${complaints}`);
+      if (child.exitCode !== 0) throw new Error(`${name} exited with ${child.exitCode}: ${complaints}`);
     },
   };
 }
