@@ -1,4 +1,7 @@
-/** `npm run rehearse`: boots a synthesized environment on this machine, and asks one that runs. */
+/**
+ * Entry point of `npm run rehearse`, which boots a synthesized environment on this host against emulated AWS, and
+ * controls it.
+ */
 
 import { Argument, Command, InvalidArgumentError } from 'commander';
 import { explain } from '../app/operator/explain.ts';
@@ -13,16 +16,19 @@ import { addSystemFolders } from './rehearse/host-needs.ts';
 import type { Credentials } from './rehearse/journey.ts';
 import { type StartOptions, start } from './rehearse/start.ts';
 
-const MACHINE = new Argument('<machine>', 'for example webhead-1.us-east-1, as status lists them');
+const MACHINE = new Argument('<machine>', 'instance name as listed by status, for example webhead-1.us-east-1');
 
 const program = new Command('npm run rehearse --')
   .description(
-    'Boots an environment from its templates on this machine, without AWS: each machine a container, started by its own user data. ' +
-      'The other commands are for another terminal, while it runs.',
+    'Boots an environment from its templates on this host, without AWS. Each instance is a container that runs its user data. ' +
+      'Run the subcommands from another terminal while the rehearsal is running.',
   )
-  .option('--environment <name>', 'which one', 'loadtest')
-  .option('--only <region>', 'the primary one: of the other region its ring nodes alone')
-  .option('--keep', 'keep volumes and secrets for the next start, which is quicker', false)
+  .option('--environment <name>', 'environment to boot', 'loadtest')
+  .option(
+    '--only <region>',
+    'run services only in this region, which must be the primary; other regions run only Cassandra nodes',
+  )
+  .option('--keep', 'keep volumes and secrets to speed up the next start', false)
   .addOption(assemblyOption())
   .addOption(jsonOption())
   .enablePositionalOptions()
@@ -30,24 +36,24 @@ const program = new Command('npm run rehearse --')
 
 program
   .command('status')
-  .description('Shows what runs, and what is not well.')
+  .description('Shows the running instances and their health.')
   .action(() => finish(tell({ command: 'status' }, (status) => pictureOf(status as Status).join('\n'))));
 program
   .command('exec')
-  .description('Runs a command in a machine, or where operators and clients are; a shell without one.')
-  .argument('<place>', 'a machine, `operator`, or `client`: outside of both regions')
+  .description('Runs a command on an instance, or as an operator or client. Opens a shell by default.')
+  .argument('<place>', 'an instance name, or `operator` or `client` (both are outside the regions)')
   .argument('[command...]')
   .passThroughOptions()
   .action((place: string, command: readonly string[]) => finish(enter(place, command)));
 program
   .command('logs')
-  .description('Follows the log lines of a machine.')
+  .description('Follows the logs of an instance.')
   .addArgument(MACHINE)
   .action((machine: string) => finish(logsOf(machine)));
 for (const [command, description] of [
-  ['kill', 'Ends a machine as a failure of its hardware would.'],
-  ['stop', 'Shuts a machine down, and leaves it so.'],
-  ['start', 'Starts a stopped machine again.'],
+  ['kill', 'Terminates an instance abruptly, like a hardware failure.'],
+  ['stop', 'Shuts down an instance and leaves it stopped.'],
+  ['start', 'Starts a stopped instance.'],
 ] as const) {
   program
     .command(command)
@@ -61,34 +67,34 @@ program
   .action(() => finish(tell({ command: 'cut' })));
 program
   .command('heal')
-  .description('Brings back the link, and every place that was lost.')
+  .description('Restores the link between the regions, and all disconnected regions and zones.')
   .action(() => finish(tell({ command: 'heal' })));
 program
   .command('backup')
-  .description('Takes snapshots of the ring volumes, as AWS Backup does each night in prod.')
+  .description('Takes snapshots of the Cassandra volumes, as AWS Backup does nightly in prod.')
   .action(() => finish(tell({ command: 'backup' })));
 program
   .command('delay')
-  .description('Says how long packets take from one region to the other.')
-  .argument('<milliseconds>', 'one way', wholeMilliseconds)
+  .description('Sets the network latency between the regions.')
+  .argument('<milliseconds>', 'one-way latency', wholeMilliseconds)
   .action((milliseconds: number) => finish(tell({ command: 'delay', milliseconds })));
 program
   .command('lose')
-  .description('Takes a region or a zone off the network.')
+  .description('Disconnects a region or an Availability Zone from the network.')
   .argument('<place>', 'for example us-east-1, or us-east-1a')
   .action((place: string) => finish(tell({ command: 'lose', place })));
 program
   .command('near')
-  .description('Says which region is the nearest for clients outside.')
+  .description('Sets the region with the lowest latency for external clients.')
   .argument('<region>')
   .action((region: string) => finish(tell({ command: 'near', region })));
 program
   .command('flows')
-  .description('Tries who can connect to whom, and compares it with docs/flow-matrix.md.')
+  .description('Tests connectivity between hosts and compares the result with docs/flow-matrix.md.')
   .action(() => finish(tell({ command: 'flows' }, (found) => JSON.stringify(found, null, 1))));
 program
   .command('sign-up')
-  .description('Has somebody sign up and sync, as a client outside that is nearest to a region.')
+  .description('Signs up a user and syncs, as an external client closest to the given region.')
   .argument('<region>', 'for example us-west-2')
   .action((region: string) =>
     finish(
@@ -100,12 +106,14 @@ program
   );
 program
   .command('deploy')
-  .description('Deploys the templates of the working tree over those that run: machines that changed roll.')
-  .option('--assembly <folder>', 'these templates in their place, as `npm run synth` wrote them')
-  .option('--region <region>', 'the stacks of this one alone')
+  .description(
+    'Deploys the templates of the working tree to the running rehearsal. Changed instances are replaced in a rolling update.',
+  )
+  .option('--assembly <folder>', 'deploy this cloud assembly instead (the output of `npm run synth`)')
+  .option('--region <region>', 'deploy only the stacks of this region')
   .action((options: DeployOptions) => finish(deployOver(options, say).then(print)));
 
-// What `exec` and `logs` print is not ours to shape.
+// `exec` and `logs` pass through the output of other programs, so they have no --json option.
 for (const command of program.commands) if (!['exec', 'logs'].includes(command.name())) command.addOption(jsonOption());
 
 addSystemFolders();
@@ -118,17 +126,17 @@ async function finish(done: Promise<unknown>): Promise<void> {
   });
 }
 
-/** Before the command or after it. */
+/** Returns whether --json was given, before or after the subcommand. */
 function isForPrograms(): boolean {
   return [program, ...program.commands].some((command) => command.opts()['json'] === true);
 }
 
-/** Programs get the answer alone on standard output. */
+/** Prints progress. With --json it goes to stderr, so that stdout contains only the result. */
 function say(line: string): void {
   (isForPrograms() ? console.error : console.log)(line);
 }
 
-/** An answer as text. Without it people are told nothing more. */
+/** Formats a result as text. Commands without a formatter print their result only with --json. */
 type ForPeople = (answer: unknown) => string;
 
 function print(answer: unknown, forPeople?: ForPeople): void {
@@ -142,5 +150,5 @@ async function tell(request: ConsoleRequest, forPeople?: ForPeople): Promise<voi
 
 function wholeMilliseconds(text: string): number {
   if (/^\d{1,5}$/.test(text) && Number(text) <= 10_000) return Number(text);
-  throw new InvalidArgumentError('allowed: a whole number from 0 to 10000.');
+  throw new InvalidArgumentError('allowed: an integer from 0 to 10000.');
 }

@@ -1,4 +1,7 @@
-/** `npm run trial -- ENV`: makes everything that an environment's templates declare at a model of AWS, and compares. */
+/**
+ * Entry point of `npm run trial -- ENV`, which deploys an environment's templates to an AWS emulator and compares the
+ * result with the templates.
+ */
 
 import { Command } from 'commander';
 import { explain } from '../app/operator/explain.ts';
@@ -15,13 +18,13 @@ const RELEASES = 'release';
 
 await new Command('npm run trial --')
   .description(
-    "Makes each resource of an environment's templates by its service's own API, at a model of AWS on this machine, in the order of a deploy. " +
-      'Shows by stack what was made, what the model refused, and what differs from its template.',
+    "Creates each resource of an environment's templates in a local AWS emulator, through the service APIs and in deployment order. " +
+      'Reports, per stack, which resources were created, were rejected, or differ from the template.',
   )
   .argument('<environment>', `for example loadtest; ${RELEASES} for the stacks that bake images`)
   .addOption(assemblyOption())
   .addOption(jsonOption())
-  .addHelpText('after', '\nNo account, no credentials, no cost. Exit code 0 when all is as declared.')
+  .addHelpText('after', '\nNeeds no AWS account or credentials. Exits with 0 if all resources match their templates.')
   .action(async (environment: string, options: TemplatesOptions) => {
     process.exitCode = await trialDeploy(environment, options).catch((error: unknown) => {
       console.error(`trial: ${explain(error)}`);
@@ -37,7 +40,7 @@ async function trialDeploy(environment: string, { assembly, json }: TemplatesOpt
   const zones = environment === RELEASES ? [] : [loadEnvironment(environment).publicZone];
   const moto = await startMoto({ accountId: placeOf(stacks).account, managedPolicies: true });
   try {
-    const trial = await tryDeploy(moto, stacks, zones, ({ name }) => showProgress(`made ${name}`));
+    const trial = await tryDeploy(moto, stacks, zones, ({ name }) => showProgress(`created ${name}`));
     showProgress('');
     console.log(json ? JSON.stringify(reportJson(trial), null, 1) : reportLines(trial).join('\n'));
     return isSound(trial) ? EXIT_OK : EXIT_FAULT;
@@ -46,7 +49,7 @@ async function trialDeploy(environment: string, { assembly, json }: TemplatesOpt
   }
 }
 
-/** For whoever waits at a terminal: half a minute is long without a word. */
+/** Shows progress on a terminal, because a trial takes about half a minute. */
 function showProgress(line: string): void {
   if (process.stderr.isTTY) process.stderr.write(`\r\u001b[K${line}`);
 }

@@ -1,4 +1,7 @@
-/** AWS as a machine and an operator of a rehearsal find it, in the room where it has AWS's addresses and names. */
+/**
+ * Tests the emulated AWS endpoints from an instance and as an operator, in a sandbox that resolves the real AWS host
+ * names to them.
+ */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -21,7 +24,7 @@ beforeAll(async () => {
 }, ROOM_MS_MAX + INSTALL_MS_MAX);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('a machine without any setting gets its role from its metadata, and its secret under the name of AWS', () => {
+test('an unconfigured SDK gets role credentials from instance metadata and reads a secret from the default endpoint', () => {
   expect(found.service).toMatchObject({ code: 0, stderr: '' });
   expect(JSON.parse(found.service.stdout)).toEqual({
     secret: 'a secret',
@@ -30,10 +33,10 @@ test('a machine without any setting gets its role from its metadata, and its sec
   expect(found.calls).toEqual(['ring-1 GetSecretValue 200', 'ring-1 GetCallerIdentity 200']);
 });
 
-test("AWS's command line opens a shell in the machine", () => {
+test('the AWS CLI opens a shell on the instance', () => {
   expect(found.shell).toMatchObject({ code: 0, stderr: '' });
   expect(found.shell.stdout).toContain('inet 10.40.8.4/24');
 });
 
-test("AWS's command line forwards a port to the machine itself, and to where only the machine can go", () =>
+test('the AWS CLI forwards ports to the instance and to a remote host behind it', () =>
   expect(found.forwarded).toEqual(['in the machine', 'beyond the machine']));

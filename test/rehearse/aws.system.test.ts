@@ -1,4 +1,4 @@
-/** What stands in front of moto in a rehearsal, asked by the clients of the AWS SDK that our commands and machines use. */
+/** Tests the API proxy in front of moto with the AWS SDK clients that our commands and services use. */
 
 import '../fixtures/mock-regions.ts';
 import { once } from 'node:events';
@@ -45,7 +45,7 @@ let moto: Moto;
 let server: Server;
 let endpoint: string;
 let log: CallLog;
-/** What the machine answers to commands, but for those by which its agent finds its way. */
+/** The result of every command on the fake instance, except the agent's connectivity check. */
 let ended: Ended;
 const health: TargetHealth[] = [];
 const stack: DeployedStack = {
@@ -103,8 +103,8 @@ function asMachine() {
   return { region: REGION, endpoint, credentials: { accessKeyId, secretAccessKey, sessionToken }, maxAttempts: 1 };
 }
 
-describe('a machine', () => {
-  test('reads the secret that its role allows, and no other', async () => {
+describe('an instance', () => {
+  test('can read only the secret that its role allows', async () => {
     const operator = new SecretsManagerClient(asOperator());
     for (const name of ['own', 'other']) {
       await operator.send(new CreateSecretCommand({ Name: `picl-idp/loadtest/${name}`, SecretString: name }));
@@ -121,7 +121,7 @@ describe('a machine', () => {
     expect(log.refused).toMatchObject([{ caller: 'ring-1', operation: 'GetSecretValue', status: 400 }]);
   });
 
-  test('is refused in the words of each protocol', async () => {
+  test('gets the access-denied error code of each protocol', async () => {
     const attach = new AttachVolumeCommand({ Device: '/dev/sdf', InstanceId: MACHINE.instanceId, VolumeId: 'vol-1' });
     const publish = new PublishBatchCommand({ TopicArn: 'arn:x', PublishBatchRequestEntries: [] });
     const receive = new ReceiveMessageCommand({ QueueUrl: `https://sqs/${ACCOUNT}/events` });
@@ -135,12 +135,12 @@ describe('a machine', () => {
   });
 });
 
-describe('a command of Systems Manager', () => {
+describe('SSM Run Command', () => {
   async function outcome(command: string, DocumentName = 'AWS-RunShellScript') {
     const client = new SSMClient(asOperator());
     const InstanceIds = [MACHINE.instanceId];
     const send = new SendCommandCommand({ DocumentName, InstanceIds, Parameters: { commands: [command] } });
-    // A new command is unknown for a short time, so the clock stands still until that was seen.
+    // A new invocation is briefly invisible, so freeze the clock until that has been checked.
     const clock = jest.spyOn(Date, 'now').mockReturnValue(Date.now());
     const { Command: sent } = await client.send(send).catch((error) => {
       clock.mockRestore();
@@ -153,7 +153,7 @@ describe('a command of Systems Manager', () => {
     return client.send(get);
   }
 
-  test('ends as it did in the machine, with what it printed', async () => {
+  test('returns the exit code and output of the command', async () => {
     expect(await outcome('status')).toMatchObject({
       Status: 'Success',
       ResponseCode: 0,
@@ -167,24 +167,24 @@ describe('a command of Systems Manager', () => {
     });
   });
 
-  test('finds no machine that is not there', async () => {
+  test('rejects an unknown instance', async () => {
     const send = new SendCommandCommand({ DocumentName: 'AWS-RunShellScript', InstanceIds: ['i-1'] });
     await expect(new SSMClient(asOperator()).send(send)).rejects.toMatchObject({ name: 'InvalidInstanceId' });
   });
 
-  test('needs a document that there is', () =>
+  test('rejects an unknown document', () =>
     expect(outcome('status', 'nothing')).rejects.toMatchObject({ name: 'InvalidDocument' }));
 });
 
-test('a session leads into the machine that it names', async () => {
+test('StartSession connects to the target instance and rejects an unknown one', async () => {
   const session = await new SSMClient(asOperator()).send(new StartSessionCommand({ Target: MACHINE.instanceId }));
   expect(session.StreamUrl).toBe('rehearsal:ring-1');
   const nobody = new SSMClient(asOperator()).send(new StartSessionCommand({ Target: 'i-2' }));
   await expect(nobody).rejects.toMatchObject({ name: 'TargetNotConnected' });
 });
 
-describe('the stacks', () => {
-  test('are described with their outputs, exports, events and resources', async () => {
+describe('CloudFormation', () => {
+  test('describes stacks with their outputs, exports, events and resources', async () => {
     const client = new CloudFormationClient(asOperator());
     const { Stacks: found = [] } = await client.send(new DescribeStacksCommand({ StackName: STACK }));
     expect(found).toMatchObject([{ StackStatus: 'CREATE_COMPLETE', CreationTime: new Date(stack.createdAt) }]);
@@ -199,7 +199,7 @@ describe('the stacks', () => {
     expect((await client.send(one)).StackResourceDetail).toMatchObject({ PhysicalResourceId: 'subnet-1' });
   });
 
-  test('that nobody has are unknown, and one that is protected is not deleted', async () => {
+  test('rejects an unknown stack and the deletion of a protected stack', async () => {
     const client = new CloudFormationClient(asOperator());
     await expect(client.send(new DescribeStacksCommand({ StackName: 'nothing' }))).rejects.toMatchObject({
       name: 'ValidationError',
@@ -209,7 +209,7 @@ describe('the stacks', () => {
   });
 });
 
-test('an account says of itself what our templates state', async () => {
+test('the account reports the zone IDs, SES status and quotas that the templates expect', async () => {
   const { AvailabilityZones: zones = [] } = await new EC2Client(asOperator()).send(
     new DescribeAvailabilityZonesCommand(),
   );
@@ -221,7 +221,7 @@ test('an account says of itself what our templates state', async () => {
   expect(quota).toMatchObject({ QuotaName: 'EC2-VPC Elastic IPs', Value: 20 });
 });
 
-test('targets are as well as their balancer finds them', async () => {
+test('DescribeTargetHealth reports the results of the load balancer health checks', async () => {
   const targetGroupArn = `arn:aws:elasticloadbalancing:${REGION}:${ACCOUNT}:targetgroup/web/1`;
   health.push({ targetGroupArn, targetId: 'i-1', port: 8000, state: 'unhealthy' });
   health.push({ targetGroupArn, targetId: 'i-2', port: 8000, state: 'healthy' });
@@ -235,26 +235,26 @@ test('targets are as well as their balancer finds them', async () => {
   expect(await asked({ 'Targets.member.1.Id': 'i-2' })).toEqual(['i-2 healthy']);
 });
 
-test('the console of a machine shows how it started', async () => {
+test('GetConsoleOutput returns the boot log', async () => {
   ended = { code: 0, stdout: 'Started. ', stderr: '' };
   const get = new GetConsoleOutputCommand({ InstanceId: MACHINE.instanceId });
   const { Output: output = '' } = await new EC2Client(asOperator()).send(get);
   expect(Buffer.from(output, 'base64').toString()).toMatch(/^Started\. journalctl --boot/);
 });
 
-test('a service that moto does not know is an error for whoever asks it, and for nobody else', async () => {
+test('a call to a service that moto lacks fails without affecting other calls', async () => {
   const settings = { ...asOperator(), maxAttempts: 1 };
   await expect(new ImagebuilderClient(settings).send(new ListImagesCommand())).rejects.toThrow();
   expect(await moto.call({ service: 'ec2', region: REGION, operation: 'DescribeVpcs', parameters: {} })).toBeDefined();
 });
 
-test('a request that nobody can read is an error, and the next one is answered', async () => {
+test('a malformed request fails without affecting the next one', async () => {
   const headers = { 'content-encoding': 'gzip', 'x-amz-target': 'AmazonSSM.SendCommand' };
   expect((await fetch(endpoint, { method: 'POST', headers, body: 'no gzip' })).status).toBe(500);
   expect((await fetch(`${endpoint}//`)).status).toBeLessThan(500);
 });
 
-test('all else goes on to moto as it came', async () => {
+test('other requests are forwarded to moto', async () => {
   const create = new CreateVolumeCommand({ AvailabilityZone: 'us-east-1a', Size: 1 });
   expect((await new EC2Client(asOperator()).send(create)).VolumeId).toMatch(/^vol-/);
   expect(log.calls.at(-1)).toMatchObject({

@@ -1,4 +1,4 @@
-/** What a proxy is told of the load balancer that it stands for. */
+/** Tests how load balancers are read from templates and translated to HAProxy configuration. */
 
 import { expect, test } from '@jest/globals';
 import { configurationOf, type Files } from '../../tools/rehearse/balancers/configuration.ts';
@@ -7,7 +7,7 @@ import { EAST, edgeWorld } from './support/edge-world.ts';
 
 const FILES: Files = { control: '/c', state: '/s', unreached: '/u', certificate: (port) => `/${port}.pem` };
 
-test('a balancer has an address in each of its subnets, which no template reserves', () => {
+test('a load balancer gets an unreserved address in each of its subnets', () => {
   const [east] = readBalancers(edgeWorld());
   expect(east?.name).toBe('web-balancer.us-east-1');
   expect(east?.links).toEqual([
@@ -20,7 +20,7 @@ test('a balancer has an address in each of its subnets, which no template reserv
   expect(Number(/^10\.40\.1\.(\d+)$/.exec(second)?.[1])).toBeGreaterThan(127);
 });
 
-test('another balancer in its subnets does not move a balancer', () => {
+test('adding a load balancer does not change the addresses of an existing one', () => {
   const other = {
     type: 'AWS::ElasticLoadBalancingV2::LoadBalancer',
     Type: 'application',
@@ -32,7 +32,7 @@ test('another balancer in its subnets does not move a balancer', () => {
   expect(added?.links[0]?.address).not.toBe(before?.links[0]?.address);
 });
 
-test('a network balancer has the addresses that its template names', () => {
+test('an NLB uses the fixed addresses from its template', () => {
   const ring = {
     type: 'AWS::ElasticLoadBalancingV2::LoadBalancer',
     Type: 'network',
@@ -42,7 +42,7 @@ test('a network balancer has the addresses that its template names', () => {
   expect(found).toMatchObject({ kind: 'network', links: [{ address: '10.40.0.130', isPublic: false }] });
 });
 
-test('a condition that the proxy would not know is refused by name', () => {
+test('rejects an unsupported rule condition by name', () => {
   const rule = {
     type: 'AWS::ElasticLoadBalancingV2::ListenerRule',
     ListenerArn: 'us-east-1:listener/443',
@@ -53,12 +53,12 @@ test('a condition that the proxy would not know is refused by name', () => {
   );
 });
 
-test('nothing tries another target after a failure', () => {
+test('does not retry a failed request on another target', () => {
   expect(linesOf('defaults')).toContain('retries 0');
   expect(configurationOf(web(), FILES, { checksAsDeclared: true })).not.toMatch(/redispatch|retry-on/);
 });
 
-test('targets are asked as often as declared, or more often down to every 5 s', () => {
+test('health checks use the declared interval, or a shortened one of at least 5 s', () => {
   const targets = new Map([['web', [{ address: '10.40.8.4', port: 8443 }]]]);
   const server = (checksAsDeclared: boolean) =>
     /server 10\.40\.8\.4:8443 .* check .*/.exec(configurationOf(web(), FILES, { checksAsDeclared }, targets))?.[0];
@@ -66,7 +66,7 @@ test('targets are asked as often as declared, or more often down to every 5 s', 
   expect(server(false)).toContain('check inter 5000 rise 2 fall 3');
 });
 
-test('a rule has its own target group, and all of its targets when none is well', () => {
+test('each rule routes to its target group, and fails open if no target is healthy', () => {
   expect(linesOf('frontend port-443').filter((line) => /use_backend|path/.test(line))).toEqual([
     'http-request set-var(txn.rule) int(1) if { path -m reg "^(/__heartbeat__)\\$" }',
     'use_backend web if { var(txn.rule) -m int 0 } { nbsrv(web) gt 0 }',
@@ -80,7 +80,7 @@ test('a rule has its own target group, and all of its targets when none is well'
 
 function web(): Balancer {
   const [balancer] = readBalancers(edgeWorld());
-  if (balancer === undefined) throw new RangeError('the registry has a balancer');
+  if (balancer === undefined) throw new RangeError('the fixture has no load balancer');
   return balancer;
 }
 

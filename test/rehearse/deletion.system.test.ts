@@ -1,4 +1,4 @@
-/** The night in which loadtest deletes itself, replayed: its own schedules, in the order of their times, ask a model of CloudFormation that refuses what others use. */
+/** Replays loadtest's scheduled nightly deletion against an emulated CloudFormation that protects exports in use. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { stacksOf } from '../../operator/assembly.ts';
@@ -11,7 +11,7 @@ import { fixtureEnvironment } from '../fixtures/environments.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
 import { replayNight } from './support/night.ts';
 
-/** Twenty seconds on a machine that has nothing else to do. */
+/** The deployment takes about 20 s on an idle host. */
 const DEPLOY_MS_MAX = 400_000;
 const LOADTEST = fixtureEnvironment('loadtest');
 const REGIONS = LOADTEST.regions.map(({ name }) => name);
@@ -32,14 +32,14 @@ afterAll(() => moto?.stop());
 
 const standing = () => stacks.stacks.filter(({ status }) => status !== 'DELETE_COMPLETE').map(({ name }) => name);
 
-test('asked in the wrong order, the network stays, and says who uses it', async () => {
+test('deleting the network stack first fails and names the stacks that import from it', async () => {
   const network = stacks.stacks.find(({ name }) => name === 'loadtest-us-east-1-network');
   if (network !== undefined) await stacks.delete(network);
   expect(network).toMatchObject({ status: 'CREATE_COMPLETE', reason: expect.stringContaining('in use by loadtest-') });
 });
 
 test(
-  'the first pass of each stack is enough, and no stack, machine or volume is left',
+  'each stack is deleted on its first attempt, and no instance or volume remains',
   async () => {
     const night = await replayNight(deployment.registry, stacks);
     expect(standing()).toEqual([]);
@@ -54,7 +54,7 @@ test(
   DEPLOY_MS_MAX,
 );
 
-/** Without the disks of machines, which moto leaves behind. */
+/** Excludes root volumes, which moto does not delete. */
 async function volumesIn(region: string): Promise<readonly unknown[]> {
   const call = { service: 'ec2', region, operation: 'DescribeVolumes', parameters: {} };
   const { Volumes: volumes } = (await moto.call(call)) as {

@@ -1,4 +1,4 @@
-/** `npm run destroy -- loadtest` by an operator, against the AWS of a rehearsal, which refuses to delete what other stacks use. */
+/** Runs `npm run destroy -- loadtest` against emulated AWS, which refuses to delete stacks whose exports are in use. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,22 +7,22 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { sharedStacks } from '../topology/support/assembly.ts';
 import { runInRoom } from './support/run-in-room.ts';
 
-/** Two minutes when nothing else runs. */
+/** The run takes about two minutes on an idle host. */
 const ROOM_MS_MAX = 900_000;
 
 let folder: string;
 let found: { code: number; stdout: string; stderr: string; left: readonly string[]; resources: number };
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-room-'));
-  // The room reads what is written here.
+  // Synthesize first, because the sandbox reads the result.
   sharedStacks();
   found = (await runInRoom(['test/rehearse/support/destroy-room.ts'], { folder, msMax: ROOM_MS_MAX })) as typeof found;
 }, ROOM_MS_MAX);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('it ends well, and no stack and no resource is left', () => {
+test('exits with 0 and leaves no stacks or resources', () => {
   expect(found).toMatchObject({ code: 0, stderr: '', left: [], resources: 0 });
-  expect(found.stdout).toMatch(/^loadtest is gone$/m);
+  expect(found.stdout).toMatch(/^loadtest is deleted$/m);
 });
 
-test('no stack was asked before those that need it', () => expect(found.stdout).not.toMatch(/refused/));
+test('deletes each stack only after its dependents', () => expect(found.stdout).not.toMatch(/deletion failed/));

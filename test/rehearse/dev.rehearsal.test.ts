@@ -1,11 +1,14 @@
-/** The one machine of dev, booted from its templates: its names, its certificates and what outlives it. */
+/**
+ * Boots the single dev instance from its templates, and tests DNS, certificates and data retention across a
+ * replacement.
+ */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openRehearsal, START_MS_MAX, type WholeRehearsal } from './whole/rehearsal.ts';
 import { failures, signUpPerson, whilePeopleUse } from './whole/use.ts';
 
-/** A machine with its volume, its address and its certificates; more when others share the processor. */
+/** The time for an instance to attach its volume and address and obtain certificates on a busy host. */
 const MACHINE_MS_MAX = 300_000;
 const URL = 'https://accounts.dev.idp.example.org';
 const MACHINE = 'box.us-east-1';
@@ -17,7 +20,7 @@ beforeAll(async () => {
 afterAll(() => rehearsal?.stop(), START_MS_MAX);
 
 test(
-  'somebody outside signs up by its names, and after the machine has died the next one knows them',
+  'an account and the TLS certificate survive the replacement of the instance',
   async () => {
     const person = await signUpPerson(rehearsal, 'dev.idp.example.org');
     const certificate = await certificateNumber();
@@ -28,13 +31,13 @@ test(
     await answers();
 
     expect(failures(await whilePeopleUse(rehearsal, person, () => wait(1000)))).toEqual([]);
-    // Authorities limit how many a name gets in a week.
+    // Public CAs limit the certificates per name and week, so the certificate must be reused.
     expect(await certificateNumber()).toBe(certificate);
   },
   2 * MACHINE_MS_MAX,
 );
 
-test('it calls nothing of AWS that its role does not allow', async () => {
+test('the instance role allows every AWS call that the instance makes', async () => {
   expect((await rehearsal.status()).refused).toEqual([]);
 });
 
@@ -44,7 +47,7 @@ async function answers(): Promise<void> {
   for (;;) {
     const { code, stderr } = await rehearsal.exec('client', ...ask);
     if (code === 0) return;
-    if (Date.now() > deadline) throw new Error(`${URL} does not answer: ${stderr}`);
+    if (Date.now() > deadline) throw new Error(`${URL} does not respond: ${stderr}`);
     await wait(1000);
   }
 }

@@ -1,4 +1,6 @@
-/** Balancers and names of loadtest, in the room where they have their addresses, and clients that ask while targets come and go. */
+/**
+ * Tests loadtest's emulated load balancers and DNS in a sandbox, with clients sending requests while targets change.
+ */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +10,7 @@ import { fetchOpenSearch } from '../../tools/opensearch/server.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
 import { runInRoom } from './support/run-in-room.ts';
 
-/** A minute when nothing else runs, and the jars of OpenSearch for the first time. */
+/** The run takes about a minute on an idle host, plus the first download of OpenSearch. */
 const ROOM_MS_MAX = 500_000;
 
 let folder: string;
@@ -16,19 +18,19 @@ let found: Readonly<Record<string, unknown>>;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-room-'));
-  // The room reads what is written here, and reaches no Maven.
+  // Synthesize and download first, because the sandbox reads the results and cannot reach Maven.
   sharedStacks();
   await fetchOpenSearch();
   found = (await runInRoom(['test/rehearse/support/edge-room.ts'], { folder, msMax: ROOM_MS_MAX })) as typeof found;
 }, ROOM_MS_MAX);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('a client that trusts the authority reaches each webhead by the public name', () => {
+test('a client that trusts the CA reaches every webhead through the public name', () => {
   expect(found['statuses']).toEqual([200]);
   expect(found['names']).toEqual(['webhead-1.us-east-1', 'webhead-2.us-east-1']);
 });
 
-test('a target hears who asked, after what the client said of itself, and no header with an odd name', () => {
+test('appends the client address to X-Forwarded-For and drops invalid headers', () => {
   expect(found['headers']).toMatchObject({
     'x-forwarded-for': '192.0.2.1, 54.0.0.10',
     'x-forwarded-proto': 'https',
@@ -38,39 +40,39 @@ test('a target hears who asked, after what the client said of itself, and no hea
   expect(found['headers']).not.toHaveProperty('an_odd_name');
 });
 
-test('a private name leads to its address in its own network alone', () => {
+test('a private name resolves only in its own VPC', () => {
   expect(found['private']).toEqual({ 'us-east-1': '10.40.40.20', 'us-west-2': 'ENOTFOUND', internet: 'ENOTFOUND' });
 });
 
-test('machines get the time', () => {
+test('instances can query the time service', () => {
   expect(Math.abs(Number(found['secondsOff']))).toBeLessThanOrEqual(1);
 });
 
-test('a target that is taken out of the group of one path gets no more of it, and nobody else notices', () => {
+test('deregistering a target from one group stops that traffic without failing any request', () => {
   const { from, without } = found['heartbeats'] as { from: readonly string[]; without: string };
   expect(from).toEqual([without === 'webhead-1.us-east-1' ? 'webhead-2.us-east-1' : 'webhead-1.us-east-1']);
   expect(found['failedWhileRefreshed']).toBe(0);
 });
 
-test('a listener that changes loses no request, not even one that is under way', () => {
+test('changing a listener loses no requests, including those in flight', () => {
   expect(found['closed']).toBe(418);
   expect(found['failedWhileChanged']).toBe(0);
   expect(found['waited']).toBe(200);
 });
 
-test('a log router reaches the search domain by its name, and a webhead does not', () => {
+test('a log router can reach the OpenSearch domain by name, but a webhead cannot', () => {
   const { router, webhead } = found['search'] as { router: string; webhead: string };
   expect(JSON.parse(router)).toMatchObject({ version: { distribution: 'opensearch' } });
   expect(webhead).toBe('');
 });
 
-test('a request that a killed target had is lost, as are others until its checks fail, and none after that', () => {
+test('requests to a killed target fail only until its health checks fail', () => {
   expect(found['inFlight']).toEqual([200, 502]);
   expect(found['failedUntilNoticed']).toBe(true);
   expect(found['failedAfterwards']).toBe(0);
 });
 
-test('the public name goes to the other region when one has no target left, and comes back', () => {
+test('the public name fails over when a region has no healthy targets, and fails back', () => {
   expect(found['failover']).toEqual(['us-east-1', 'us-west-2', expect.stringMatching(/us-west-2$/)]);
   expect(found['nearOther']).toBe('us-west-2');
 });

@@ -1,4 +1,4 @@
-/** Which failed requests fail a rehearsal test. */
+/** Tests which request failures count as errors in rehearsal tests. */
 
 import { expect, test } from '@jest/globals';
 import { failures } from './whole/use.ts';

@@ -1,4 +1,4 @@
-/** Whether somebody whose machine lacks something for a rehearsal is told what, and what helps. */
+/** Tests the messages for a host that does not meet a rehearsal's requirements. */
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
@@ -13,22 +13,22 @@ const FIT: Host = {
   missingPackages: [],
 };
 
-test('a machine that has all is told nothing', () => expect(unmetNeeds(FIT)).toEqual([]));
+test('reports nothing for a suitable host', () => expect(unmetNeeds(FIT)).toEqual([]));
 
-test('missing packages are named in one line that installs them', () =>
+test('reports missing packages as one install command', () =>
   expect(unmetNeeds({ ...FIT, missingPackages: ['haproxy', 'nftables'] })).toEqual([
     'packages are missing: apt-get update && apt-get install --yes --no-install-recommends haproxy nftables',
   ]));
 
 test.each([
-  [{ isRoot: false }, 'a rehearsal makes machines and networks, as root alone may: sudo npm run rehearse'],
-  [{ memoryBytes: 7.8 * GIB }, '12 GiB of memory are needed, and here are 7.8'],
-  [{ freeDiskBytes: 3 * GIB }, '10 GiB of free disk are needed, and here are 3.0'],
-  [{ platform: 'darwin', isRoot: false }, 'a rehearsal runs on Linux alone, and this is darwin'],
-])('a machine that is otherwise fit, but %j, is refused in one line', (lacking, line) =>
+  [{ isRoot: false }, 'a rehearsal requires root to create containers and networks: sudo npm run rehearse'],
+  [{ memoryBytes: 7.8 * GIB }, '12 GiB of memory are required, found 7.8'],
+  [{ freeDiskBytes: 3 * GIB }, '10 GiB of free disk space are required, found 3.0'],
+  [{ platform: 'darwin', isRoot: false }, 'a rehearsal requires Linux, but this is darwin'],
+])('reports exactly one problem for a host with %j', (lacking, line) =>
   expect(unmetNeeds({ ...FIT, ...lacking })).toEqual([line]),
 );
 
-test.each(Object.keys(PACKAGES))('what installs the packages of the tests installs %s', (name) =>
+test.each(Object.keys(PACKAGES))('install-test-packages.sh installs %s', (name) =>
   expect(readFileSync('tools/install-test-packages.sh', 'utf8')).toContain(`\n  ${name} # `),
 );

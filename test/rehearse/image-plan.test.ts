@@ -1,4 +1,4 @@
-/** What a rehearsal reads from the recipes of images, and what it refuses. */
+/** Tests how Image Builder recipes are parsed into build plans. */
 
 import { expect, test } from '@jest/globals';
 import { addedAuthorities } from '../../tools/rehearse/images/host-settings.ts';
@@ -19,7 +19,7 @@ const release = (url: string): Document => ({
 const stepsOf = (...documents: readonly Document[]) =>
   readImagePlans([imageStack('us-east-1', PARAMETER, documents)])[0]?.steps;
 
-test('documents are read in the order of the recipe, with what it gives to them', () =>
+test('reads documents in recipe order and substitutes their parameters', () =>
   expect(stepsOf(bash('base', 'true'), release(`s3://bucket/${ASSET}.zip`), bash('check', 'false', 'test'))).toEqual([
     { name: 'base', phase: 'build', actions: [{ action: 'ExecuteBash', script: 'true', secondsMax: 7200 }] },
     {
@@ -33,28 +33,26 @@ test('documents are read in the order of the recipe, with what it gives to them'
     { name: 'check', phase: 'test', actions: [{ action: 'ExecuteBash', script: 'false', secondsMax: 7200 }] },
   ]));
 
-test('equal images of two regions are one, found by the name of its parameter', () => {
+test('merges identical images of two regions into one plan', () => {
   const stacks = ['us-east-1', 'us-west-2'].map((region) => imageStack(region, PARAMETER, [bash('base', 'true')]));
   expect(readImagePlans(stacks)).toMatchObject([{ kind: 'service', parameters: [PARAMETER] }]);
 });
 
-test('a release of another bucket is the same release', () =>
+test('ignores the bucket name of a release asset', () =>
   expect(stepsOf(release(`s3://here/${ASSET}.zip`))).toEqual(stepsOf(release(`s3://there/${ASSET}.zip`))));
 
-test('an action that a rehearsal does not know is an error that names it', () => {
+test('rejects an unsupported action by name', () => {
   const reboot = { name: 'base', phase: 'build', steps: [{ action: 'Reboot', inputs: {} }] };
-  expect(() => stepsOf(reboot)).toThrow(
-    'action of picl-idp-base: got Reboot, and a rehearsal knows ExecuteBash and S3Download',
-  );
+  expect(() => stepsOf(reboot)).toThrow('action of picl-idp-base: got Reboot, allowed: ExecuteBash, S3Download');
 });
 
 test.each([
   ['a phase', () => stepsOf(bash('base', 'true', 'deploy')), 'got deploy, allowed: build, validate, test'],
-  ['a download', () => stepsOf(release('s3://bucket/other.zip')), 'got s3://bucket/other.zip, wanted an asset'],
+  ['a download', () => stepsOf(release('s3://bucket/other.zip')), 'got s3://bucket/other.zip, expected an asset'],
   ['a parameter', () => stepsOf({ ...release(''), parameters: {} }), '{{ Url }}: the recipe gives no such parameter'],
-])('%s that a rehearsal does not know is an error that names it', (_, read, message) => expect(read).toThrow(message));
+])('rejects %s that is unknown, and names it', (_, read, message) => expect(read).toThrow(message));
 
-test('a changed step gives another name to what comes after it, and to nothing before it', () => {
+test('changing a step changes its hash and all later hashes, but no earlier ones', () => {
   const of = (second: string) =>
     chainHashes('base', stepsOf(bash('one', 'true'), bash('two', second), bash('three', 'true')) ?? []);
   const [before, after] = [of('true'), of('false')];
@@ -62,7 +60,7 @@ test('a changed step gives another name to what comes after it, and to nothing b
   expect(new Set(before).size).toBe(3);
 });
 
-test('of the authorities of a machine, those that Debian does not bring are handed over, once each', () => {
+test("returns the host's custom CA certificates without duplicates", () => {
   const certificate = (text: string) => `-----BEGIN CERTIFICATE-----\n${text}\n-----END CERTIFICATE-----\n`;
   const [brought, added] = [certificate('AAAA'), certificate('BBBB')];
   expect(addedAuthorities([brought + added, added.replaceAll('\n', '\r\n')], [brought])).toEqual([added]);

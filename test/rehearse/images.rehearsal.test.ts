@@ -1,4 +1,7 @@
-/** Root file systems made on this machine from documents of a few words, in the cache that rehearsals use: Debian is fetched once. */
+/**
+ * Builds root file systems from minimal Image Builder documents. It shares the rehearsal's cache, so Debian is
+ * downloaded only once.
+ */
 
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +14,7 @@ const FOLDER = '.cache/rehearsal/images';
 const FIRST_MS_MAX = 600_000;
 const PARAMETER = '/imagebuilder/picl-idp/test/image/tiny/0123';
 const RELEASE = 'b'.repeat(64);
-/** Of this run: what an earlier one has made is not made again. */
+/** Unique per run, so that the images are not served from the cache. */
 const MARK = String(Date.now());
 
 let assembly: string;
@@ -41,7 +44,7 @@ async function prepare(...documents: readonly Document[]) {
 const textOf = (root: string, file: string) => readFileSync(join(root, file), 'utf8');
 
 test(
-  'an image has what its documents make, once, and nothing of the machine that made it',
+  'builds an image from its documents, removes the host settings and caches the result',
   async () => {
     const documents = [bash('base', 'echo made >/etc/base'), release, isRunning];
     const made = await prepare(...documents);
@@ -57,15 +60,15 @@ test(
 );
 
 test(
-  'a step that fails, of making or of testing, is told with its last words, and leaves no image',
+  'a failed build or test step reports its last output and leaves no partial image',
   async () => {
     const failing = `echo last words ${MARK}; exit 7`;
     const log = (name: string) => join(process.cwd(), FOLDER, `logs/tiny-image-${name}.log`);
     await expect(prepare(release, bash('broken', failing))).rejects.toThrow(
-      `tiny image: broken failed (exit code 7). Its last lines, all of them in ${log('broken')}:\nlast words ${MARK}`,
+      `tiny image: broken failed (exit code 7). Last lines of ${log('broken')}:\nlast words ${MARK}`,
     );
     await expect(prepare(release, bash('check', failing, 'test'))).rejects.toThrow(
-      `tiny image: check failed (exit code 7). Its last lines, all of them in ${log('check')}:\nlast words ${MARK}`,
+      `tiny image: check failed (exit code 7). Last lines of ${log('check')}:\nlast words ${MARK}`,
     );
     expect(readdirSync(FOLDER).filter((name) => name.startsWith('aside-'))).toEqual([]);
   },

@@ -1,4 +1,7 @@
-/** A rehearsal of one region, as somebody uses it who works on the topology: its data outlast it, and the working tree is deployed over it. */
+/**
+ * Tests the development workflow with `--only` and `--keep`: the working tree can be redeployed, and data survives a
+ * restart.
+ */
 
 import { existsSync, rmSync } from 'node:fs';
 import { afterAll, afterEach, expect, test } from '@jest/globals';
@@ -17,7 +20,7 @@ afterAll(() => {
 });
 
 test(
-  'of the other region ring nodes alone run, and who signed up can sign in at the next rehearsal',
+  'the second region runs only Cassandra nodes, and an account survives a restart of the rehearsal',
   async () => {
     rehearsal = await startRehearsal('loadtest', OPTIONS);
     const { machines } = await rehearsal.status();

@@ -1,4 +1,4 @@
-/** What is decided for machines of a rehearsal, from what moto says and what runs. */
+/** Tests the steps that are planned to reconcile local containers with moto's instances. */
 
 import { expect, test } from '@jest/globals';
 import type { Instance, Interface } from '../../tools/rehearse/machines/instances.ts';
@@ -49,45 +49,45 @@ function standing(one: Instance, changes: Partial<Standing> = {}): Standing {
 const stepNames = (instances: readonly Instance[], machines: readonly Standing[]) =>
   nextSteps(instances, machines).map(({ step, name }) => `${step} ${name}`);
 
-test('each instance that has no machine gets one, by the smallest free number of its role', () => {
+test('boots each new instance under the lowest free number of its role', () => {
   const there = standing(instance('i-2'), { name: 'webhead-2.us-east-1' });
   const names = stepNames([instance('i-1'), instance('i-2'), instance('i-3')], [there]);
   expect(names).toEqual(['boot webhead-1.us-east-1', 'boot webhead-3.us-east-1']);
 });
 
-test('a machine that is as moto says needs nothing', () => {
+test('plans nothing for a container that matches its instance', () => {
   expect(stepNames([instance('i-1')], [standing(instance('i-1'))])).toEqual([]);
 });
 
 test.each([
   ['an interface', { interfaces: [FIRST, OWN] }],
   ['a volume', { volumeIds: ['vol-1'] }],
-  ['an elastic address', { interfaces: [{ ...FIRST, elasticAddress: '54.214.0.1' }] }],
-])('a machine gets %s that moto says it has', (_, changes) => {
+  ['an Elastic IP', { interfaces: [{ ...FIRST, elasticAddress: '54.214.0.1' }] }],
+])('adjusts a container whose instance gained %s', (_, changes) => {
   const names = stepNames([instance('i-1', changes)], [standing(instance('i-1'))]);
   expect(names).toEqual(['adjust webhead-1.us-east-1']);
 });
 
-test('a volume that moto detached is taken from the machine', () => {
+test('adjusts a container whose volume was detached', () => {
   const before = instance('i-1', { volumeIds: ['vol-1'] });
   expect(stepNames([instance('i-1')], [standing(before)])).toEqual(['adjust webhead-1.us-east-1']);
 });
 
-test('a machine whose instance is terminated goes', () => {
+test('removes the container of a terminated instance', () => {
   expect(stepNames([], [standing(instance('i-1'))])).toEqual(['remove webhead-1.us-east-1']);
 });
 
-test('a machine that ended by itself is replaced, once', () => {
+test('replaces an exited container only once', () => {
   const one = instance('i-1');
   expect(stepNames([one], [standing(one, { state: 'ended' })])).toEqual(['replace webhead-1.us-east-1']);
   expect(stepNames([one], [standing(one, { state: 'given up' })])).toEqual([]);
 });
 
-test('nothing is begun for a machine for which something is being done', () => {
+test('plans nothing while a step is in progress', () => {
   expect(stepNames([], [standing(instance('i-1'), { state: 'busy' })])).toEqual([]);
 });
 
-test('a machine that an operator stopped is left alone, and one that anybody else stopped is replaced', () => {
+test('replaces a stopped instance unless the operator stopped it', () => {
   const stopped = instance('i-1', { state: 'stopped' });
   expect(stepNames([stopped], [standing(stopped)])).toEqual(['shut down webhead-1.us-east-1']);
   expect(stepNames([stopped], [standing(stopped, { state: 'down', isHeld: true })])).toEqual([]);
@@ -98,30 +98,30 @@ test('a machine that an operator stopped is left alone, and one that anybody els
   ]);
 });
 
-test('the next ring-1 waits until the one before is gone', () => {
+test('a replacement for ring-1 waits until its predecessor is removed', () => {
   const tags = { 'picl-idp:role': 'ring-node', 'picl-idp:machine': 'loadtest/ring-1' };
   const [before, next] = [instance('i-1', { tags }), instance('i-2', { tags })];
   expect(stepNames([next], [standing(before, { name: 'ring-1', state: 'busy' })])).toEqual([]);
   expect(stepNames([next], [])).toEqual(['boot ring-1']);
 });
 
-test('machines of one name in two regions are told apart', () => {
+test('adds the region to distinguish instances with the same name', () => {
   const tags = { 'picl-idp:role': 'log-router', 'picl-idp:machine': 'loadtest/log-router-1' };
   expect(nameOf({ tags, region: 'us-west-2' }, new Set(['log-router-1.us-east-1']))).toBe('log-router-1.us-west-2');
 });
 
-test("a group's next machine starts in the subnet with the fewest, and the first of those", () => {
+test('launches in the first subnet with the fewest instances', () => {
   expect(subnetForNext(['a', 'b', 'c'], ['a', 'c', 'a'])).toBe('b');
   expect(subnetForNext(['a', 'b', 'c'], ['a'])).toBe('b');
   expect(subnetForNext(['a', 'b'], [])).toBe('a');
 });
 
-test('it starts in no lost zone, unless all are lost', () => {
+test('avoids failed zones unless all have failed', () => {
   expect(subnetForNext(['a', 'b', 'c'], ['a', 'c'], (id) => id === 'b')).toBe('a');
   expect(subnetForNext(['a', 'b'], ['a'], () => true)).toBe('b');
 });
 
-test('a machine is unhealthy when a balancer of its group says so, of its id or of its address', () => {
+test('an instance is unhealthy if one of its target groups reports its ID or address as unhealthy', () => {
   const bad = { targetGroupArn: 'arn-1', port: 8080, state: 'unhealthy' } as const;
   expect(isUnhealthy(instance('i-1'), ['arn-1'], [{ ...bad, targetId: 'i-1' }])).toBe(true);
   expect(isUnhealthy(instance('i-1'), ['arn-1'], [{ ...bad, targetId: '10.40.8.4' }])).toBe(true);
@@ -129,12 +129,12 @@ test('a machine is unhealthy when a balancer of its group says so, of its id or 
   expect(isUnhealthy(instance('i-1'), ['arn-1'], [{ ...bad, targetId: 'i-1', state: 'initial' }])).toBe(false);
 });
 
-test('the name server has the third address of the network', () => {
+test('the VPC resolver is at the base address plus two', () => {
   expect(nameServerOf('10.41.0.0/16')).toBe('10.41.0.2');
-  expect(() => nameServerOf('undefined')).toThrow('must be like 10.40.0.0/16');
+  expect(() => nameServerOf('undefined')).toThrow('expected a CIDR block such as 10.40.0.0/16');
 });
 
-test('of ten that come at once, no more than three work at a time, and all get their turn', async () => {
+test('the limiter runs all ten tasks, at most three at a time', async () => {
   const takeTurn = createTurns(3);
   let [working, most] = [0, 0];
   const work = async () => {

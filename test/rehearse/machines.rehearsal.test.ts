@@ -1,4 +1,7 @@
-/** Machines of a rehearsal: real systemd on a real image, beside moto, in a room of their own. The tests build on each other. */
+/**
+ * Tests emulated instances with real systemd, a real image and moto, in a sandbox. Each test depends on the previous
+ * ones.
+ */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +14,7 @@ import { enterRoom, IMAGE_MS_MAX, serviceImage } from './support/enter-room.ts';
 import type { SmallRoom } from './support/small-room.ts';
 import { INTERFACE_TAG, TARGETS } from './support/small-stack.ts';
 
-/** Machines that are busy with other things need it; the whole file takes a minute otherwise. */
+/** Allows for a busy host. On an idle host, the whole file takes a minute. */
 const WAIT_MS_MAX = 180_000;
 const KEEPER = 'keeper-1.us-east-1';
 
@@ -28,7 +31,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 }, WAIT_MS_MAX);
 
-/** Asks until the answer is as wanted, and in vain says what it was. */
+/** Polls until the value equals `wanted`. On timeout, the assertion shows the actual value. */
 async function until(ask: () => Promise<unknown>, wanted: unknown): Promise<void> {
   const deadline = Date.now() + WAIT_MS_MAX - 5000;
   while (Date.now() < deadline && JSON.stringify(await ask()) !== JSON.stringify(wanted)) await sleep(200);
@@ -46,7 +49,7 @@ async function addressesOf(name: string): Promise<readonly string[] | undefined>
 const mounted = () => room.run(KEEPER, 'findmnt --noheadings --output SOURCE,FSTYPE /var/lib/picl-idp');
 
 test(
-  'a machine runs its user data once, and all its units are well',
+  'an instance runs its user data once and starts all units',
   async () => {
     await until(() => room.run('service-1.us-east-1', 'systemctl is-system-running'), 'running');
     await room.stop('service-1.us-east-1');
@@ -61,7 +64,7 @@ test(
 );
 
 test(
-  'a machine has the name, the memory and the trust of an instance',
+  "an instance has an EC2 host name, its type's memory size and the rehearsal's CA",
   async () => {
     const [address = ''] = (await addressesOf('service-1.us-east-1')) ?? [];
     const command =
@@ -78,7 +81,7 @@ test(
 );
 
 test(
-  'a volume appears in the running machine, whose own unit makes its file system and mounts it',
+  'a running instance formats and mounts an attached volume',
   async () => {
     await until(mounted, '/dev/nvme1n1 xfs');
     await room.run(KEEPER, 'echo kept > /var/lib/picl-idp/file');
@@ -87,7 +90,7 @@ test(
 );
 
 test(
-  'a machine that is killed is replaced, and the next one finds what the volume has',
+  "a killed instance is replaced, and the replacement sees the volume's data",
   async () => {
     const [before] = (await room.running()).filter(({ name }) => name === KEEPER);
     await room.kill(KEEPER);
@@ -100,7 +103,7 @@ test(
 );
 
 test(
-  'a machine that shuts itself down is replaced in the subnet that has the fewest',
+  'an instance that powers off is replaced in the subnet with the fewest instances',
   async () => {
     const [address = ''] = (await addressesOf('service-2.us-east-1')) ?? [];
     expect(address).toMatch(/^10\.40\.9\./);
@@ -112,7 +115,7 @@ test(
 );
 
 test(
-  'a machine that its balancer calls unhealthy is replaced',
+  'an instance that fails its load balancer health check is replaced',
   async () => {
     const [machine] = (await room.running()).filter(({ name }) => name === 'service-3.us-east-1');
     const answer = await room.call('elbv2', 'DescribeTargetGroups', { Names: [TARGETS] });
@@ -125,7 +128,7 @@ test(
 );
 
 test(
-  'an interface that is attached appears with its own MAC address, and goes on to the next machine',
+  'an attached interface keeps its MAC address and can move to the replacement instance',
   async () => {
     const Filters = [{ Name: 'tag:picl-idp:interface', Values: [INTERFACE_TAG] }];
     const describe = async () => {
@@ -175,9 +178,9 @@ test(
 );
 
 test(
-  'a command in a machine ends at its limit',
+  'a command on an instance is killed at its timeout',
   async () => {
-    expect(await room.run('service-1.us-east-1', 'echo begun; sleep 1000')).toBe('begun\nended after 30 s');
+    expect(await room.run('service-1.us-east-1', 'echo begun; sleep 1000')).toBe('begun\ntimed out after 30 s');
   },
   WAIT_MS_MAX,
 );

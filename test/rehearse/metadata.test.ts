@@ -1,4 +1,4 @@
-/** Instance metadata, asked by our own programs and by hand. All of it on 127.0.0.1, whose addresses are those of the machines. */
+/** Tests the emulated instance metadata service on 127.0.0.1, with our own client and with raw requests. */
 
 import '../fixtures/mock-regions.ts';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -27,14 +27,14 @@ async function read(path: string, token?: string): Promise<{ status: number; tex
   return { status: response.status, text: await response.text() };
 }
 
-test('our machines read who they are, and where an interface is', async () => {
+test('our client reads the instance identity and the subnet of an interface', async () => {
   const environment = { AWS_EC2_METADATA_SERVICE_ENDPOINT: url };
   expect(await readMachineIdentity(environment)).toEqual({ instanceId: MACHINE.instanceId, zone: 'us-east-1a' });
   expect(await readSubnetOf(environment, LINK.macAddress)).toBe('10.40.8.0/24');
   expect(await readSubnetOf(environment, '02:00:00:00:00:01')).toBeUndefined();
 });
 
-test('folders list what they hold', async () => {
+test('directories list their entries', async () => {
   expect((await read('meta-data/placement/')).text).toBe('availability-zone\navailability-zone-id\nregion');
   expect((await read('meta-data/network')).text).toBe('interfaces/');
   expect((await read('meta-data/iam/security-credentials/')).text).toBe('ring-1-role');
@@ -43,26 +43,26 @@ test('folders list what they hold', async () => {
   expect((await read('/%/../')).status).toBe(404);
 });
 
-describe('nothing is told', () => {
-  test('without a token, or for a wrong one', async () => {
+describe('rejects a request', () => {
+  test('with a missing or invalid token', async () => {
     expect((await fetch(`${url}/latest/meta-data/instance-id`)).status).toBe(401);
     expect((await read('meta-data/instance-id', '99999999999999.AAAA')).status).toBe(401);
   });
 
-  test('once the token is too old', async () => {
+  test('with an expired token', async () => {
     const token = await (await tokenFor('1')).text();
     expect((await read('meta-data/instance-id', token)).status).toBe(200);
     await new Promise((resolve) => setTimeout(resolve, 1100));
     expect((await read('meta-data/instance-id', token)).status).toBe(401);
   });
 
-  test('to whoever asks for a token with a wrong lifetime, or through a proxy', async () => {
+  test('for a token with an invalid TTL, or through a proxy', async () => {
     for (const seconds of ['0', '21601', 'x']) expect((await tokenFor(seconds)).status).toBe(400);
     const headers = { 'x-aws-ec2-metadata-token-ttl-seconds': '60', 'x-forwarded-for': '10.0.0.1' };
     expect((await fetch(`${url}/latest/api/token`, { method: 'PUT', headers })).status).toBe(403);
   });
 
-  test('to an address that no machine has', async () => {
+  test('from an address that belongs to no instance', async () => {
     const world = { account: ACCOUNT, registry: registryWith(NETWORK) };
     const empty = { running: [] };
     const lonely = await startMetadata(world, { machines: empty, host: '127.0.0.1', port: 0 });

@@ -1,4 +1,4 @@
-/** The names that people type for machines of a rehearsal. */
+/** Tests how instance names on the command line are resolved. */
 
 import { expect, test } from '@jest/globals';
 import { named } from '../../tools/rehearse/machines/named.ts';
@@ -9,16 +9,16 @@ test.each([
   ['webhead-1.us-east-1', 'webhead-1.us-east-1'],
   ['mail-sink-1', 'mail-sink-1.us-east-1'],
   ['ring-2', 'ring-2'],
-])('%s is %s', (wanted, name) => {
+])('resolves %s to %s', (wanted, name) => {
   expect(named(NAMES, wanted)).toBe(name);
 });
 
-test('a name that both regions have is not enough, and the answer says which there are', () => {
+test('rejects an ambiguous name and lists the matches', () => {
   expect(() => named(NAMES, 'webhead-1')).toThrow(
-    'machine: got webhead-1, allowed: webhead-1.us-east-1, webhead-1.us-west-2',
+    'instance: got webhead-1, allowed: webhead-1.us-east-1, webhead-1.us-west-2',
   );
 });
 
-test('a name that nobody has is answered by all that there are', () => {
-  expect(() => named(NAMES, 'ring')).toThrow(/^machine: got ring, allowed: mail-sink-1.us-east-1, ring-2, ring-21, /);
+test('rejects an unknown name and lists all instances', () => {
+  expect(() => named(NAMES, 'ring')).toThrow(/^instance: got ring, allowed: mail-sink-1.us-east-1, ring-2, ring-21, /);
 });

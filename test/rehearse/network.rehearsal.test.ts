@@ -1,4 +1,4 @@
-/** The networks of loadtest, as its templates declare them, in a room with a stand-in for each machine and balancer. */
+/** Tests loadtest's emulated VPCs in a sandbox, with a stub host for each instance and load balancer. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -38,32 +38,32 @@ beforeAll(async () => {
 }, MOTO_START_MS_MAX + ROOM_MS_MAX);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('what the flow matrix lists goes through, and nothing else does', () =>
+test('allows exactly the flows in the flow matrix', () =>
   expect(found['flows']).toEqual({ areMeant: true, areForbidden: true, wrong: [] }));
 
 test("instances are seen at their NAT gateway's Elastic IP address, also by the load balancers of their own region", () =>
   expect(found['seenAs']).toMatchObject({ byTheInternet: natAddress, byTheOwnRegionsBalancer: natAddress }));
 
-test("AWS's own servers see each machine's private address", () =>
+test("the metadata and DNS services see an instance's private address", () =>
   expect(found['seenAs']).toMatchObject({ byMetadata: '10.40.16.4', byNames: ['10.40.16.4', '10.40.16.4'] }));
 
-test('without a way out there is no internet, and the internet reaches no private address', () =>
+test('a subnet without a NAT gateway cannot reach the internet, and the internet cannot reach private addresses', () =>
   expect(found['seenAs']).toMatchObject({ withoutAWayOut: 'silent', fromTheInternetAtAPrivateAddress: 'silent' }));
 
-test("nobody speaks with a neighbour's address", () => expect(found['spoofed']).toBe('silent'));
+test('drops packets with a spoofed source address', () => expect(found['spoofed']).toBe('silent'));
 
-test('a packet takes its time from one region to the other, and back', () => {
+test('delays inter-region packets in both directions', () => {
   // Load can only lengthen the injected delay.
   expect(found['roundTripMs']).toBeGreaterThanOrEqual(200);
   if (CHECKS_THRESHOLDS) expect(found['roundTripMs']).toBeLessThan(300);
 });
 
-test('a cut silences open connections between regions, and they go on when it is healed', () => {
+test('a partition stalls open inter-region connections, which resume when it heals', () => {
   expect(found['cut']).toEqual({ open: 'silent', next: 'silent', within: '10.40.40.4' });
   expect(found['healed']).toEqual({ open: true, next: '10.40.40.4' });
 });
 
-test('with its zone a gateway is lost, and balancers go on in the other zones', () => {
+test('a zone outage takes down its NAT gateway, while load balancers keep serving in other zones', () => {
   expect(found['lostZone']).toEqual({
     balancer: ['silent', '54.0.0.10'],
     fromBalancer: '10.40.1.4',
@@ -73,16 +73,16 @@ test('with its zone a gateway is lost, and balancers go on in the other zones', 
   expect(found['zoneIsBack']).toBe('54.0.0.10');
 });
 
-test('a lost region is silent until it is back', () =>
+test('a failed region is unreachable until it is restored', () =>
   expect(found['region']).toEqual({ lost: 'silent', back: '10.40.40.4' }));
 
-test('an interface moves to another machine with its address, which sets it up', () =>
+test('an interface keeps its address when it moves to another instance', () =>
   expect(found['moved']).toEqual({ name: 'ens6', seenAs: '10.40.40.4' }));
 
-test('a host that is gone is silent, until it is added again', () => {
+test('a removed host is unreachable until it is added again', () => {
   expect(found['removed']).toBe('silent');
   expect(found['added']).toBe('10.40.40.4');
 });
 
-test('a network goes on when the other region is deleted', () =>
+test('a VPC keeps working after the other region is deleted', () =>
   expect(found['withoutTheOtherRegion']).toBe('10.40.40.4'));

@@ -1,4 +1,4 @@
-/** What a region's router is told, from the resources that a deploy made. */
+/** Tests the routes and firewall rules that are generated from deployed resources. */
 
 import { expect, test } from '@jest/globals';
 import { awsAddresses, endpointAddresses } from '../../tools/rehearse/network/aws-addresses.ts';
@@ -11,7 +11,7 @@ import { twoRegions } from './network/two-regions.ts';
 
 const registry = twoRegions();
 const [east] = readRegionNetworks(registry);
-if (east === undefined) throw new Error('there are two networks');
+if (east === undefined) throw new Error('the fixture has no VPC');
 
 const rules = (changed: Partial<Parameters<typeof rulesText>[0]> = {}) =>
   rulesText({
@@ -23,7 +23,7 @@ const rules = (changed: Partial<Parameters<typeof rulesText>[0]> = {}) =>
     ...changed,
   }).split('\n');
 
-test('an endpoint has an address in each of its subnets, which is neither reserved nor taken by anybody else', () =>
+test('an endpoint gets an unreserved, unused address in each of its subnets', () =>
   expect(endpointAddresses(registry)).toEqual([
     { region: 'us-east-1', serviceName: 'com.amazonaws.us-east-1.ssm', addresses: ['10.40.40.10', '10.40.0.253'] },
   ]));
@@ -31,11 +31,11 @@ test('an endpoint has an address in each of its subnets, which is neither reserv
 test('a peering connection joins two regions', () =>
   expect(readPeerings(registry)).toEqual([{ id: 'pcx-1', regions: ['us-east-1', 'us-west-2'] }]));
 
-test('two networks in one region are refused', () => {
+test('rejects two VPCs in one region', () => {
   const twice = twoRegions();
   const [vpc] = twice.ofType('AWS::EC2::VPC');
   if (vpc !== undefined) twice.add({ ...vpc, id: 'another', physicalId: 'vpc-3' });
-  expect(() => readRegionNetworks(twice)).toThrow('a region has at most one network here');
+  expect(() => readRegionNetworks(twice)).toThrow('a rehearsal supports at most one VPC per region');
 });
 
 test('each subnet has the routes of its table, and no others', () => {
@@ -47,10 +47,10 @@ test('each subnet has the routes of its table, and no others', () => {
   ]);
 });
 
-test('a way to a region that is not there yet swallows what it gets', () =>
+test('a route to a region that does not exist yet is a blackhole', () =>
   expect(routerLines(east, new Map())).toContain('route blackhole 10.41.40.0/21 table 102'));
 
-test('a group lets in what its rules name, and without a rule for it lets everything out', () => {
+test('a security group allows the declared ingress, and all egress if it has no egress rules', () => {
   expect(rules()).toContain('ip daddr @sg-webhead ip saddr 10.40.0.0/24 tcp dport 8000-8010 accept');
   expect(rules()).toContain('ip daddr @sg-endpoints ip saddr @sg-webhead tcp dport 443 accept');
   expect(rules()).toContain('ip saddr @sg-webhead ip daddr 0.0.0.0/0 goto arrive');
@@ -67,7 +67,7 @@ test.each([
   expect(rules({ lost: [range] }).find((line) => line.startsWith('set lost'))).toContain(`{ ${elements} }`),
 );
 
-test('a link is a member of its groups, and has a public address only when it is public', () => {
+test('an interface joins its security groups, and gets a public address only if it is public', () => {
   const link = {
     ...{ region: 'us-east-1', subnetId: 'subnet-webhead', address: '10.40.8.4', macAddress: '02:00:00:00:00:01' },
     ...{ securityGroupIds: ['sg-webhead'], isPublic: false, host: 'webhead-1', name: 'ens5', port: 'link1' },
@@ -86,13 +86,13 @@ test('a link is a member of its groups, and has a public address only when it is
   ]);
 });
 
-test('what stays as it is gets no command', () =>
+test('unchanged routes produce no commands', () =>
   expect(changes(['route a', 'rule b'], ['rule b', 'route c'])).toEqual(['route del a', 'route add c']));
 
-test('a name that the shell would read is refused', () =>
+test('rejects a namespace name with shell metacharacters', () =>
   expect(() => scriptOf([{ namespace: 'x; true', ip: ['link'] }])).toThrow(RangeError));
 
-test('hosts that come while a change runs are added together, and one that is refused fails alone', async () => {
+test('hosts added during a change are batched, and a rejected host does not fail the batch', async () => {
   const batches: (readonly string[])[] = [];
   const { add, end } = gathered(turns(), async (hosts: readonly NewHost[]) => {
     batches.push(hosts.map(({ name }) => name));

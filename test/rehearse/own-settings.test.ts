@@ -1,9 +1,9 @@
-/** What operators' commands of a rehearsal take over from whoever started it. */
+/** Tests which environment variables commands in the sandbox inherit. */
 
 import { expect, test } from '@jest/globals';
 import { withoutOwnSettings } from '../../tools/rehearse/own-settings.ts';
 
-test('an own profile, region or proxy leads no command elsewhere, and leaves no empty setting behind', () => {
+test('removes AWS and proxy variables instead of setting them to empty values', () => {
   const own = { HOME: '/root', AWS_PROFILE: 'work', AWS_REGION: '', https_proxy: 'http://proxy', NO_PROXY: '*' };
   const left = withoutOwnSettings(own);
   expect(left).toMatchObject({ HOME: '/root', NO_PROXY: '*' });

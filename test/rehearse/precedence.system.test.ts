@@ -1,4 +1,4 @@
-/** A machine that serves goes before those that boot. Only root may raise a priority. */
+/** Tests raising the CPU priority of a serving instance. Requires root. */
 
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { BOOTING_NICENESS, givePrecedence } from '../../tools/rehearse/machines/precedence.ts';
 
-test('a process of any unit gets it, though another one has ended since it was listed', () => {
+test('raises the priority of processes in nested cgroups, and skips those that have exited', () => {
   const cgroup = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
-  // In a session of its own, as a unit is.
+  // Use a separate session, like a systemd unit.
   const running = spawn('sleep', ['60'], { detached: true, stdio: 'ignore' });
   const pid = Number(running.pid);
   try {

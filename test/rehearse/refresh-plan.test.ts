@@ -1,9 +1,9 @@
-/** Which machine comes or goes next while a group's machines are replaced. */
+/** Tests the order in which an instance refresh launches and terminates instances. */
 
 import { expect, test } from '@jest/globals';
 import { boundsOf, type Member, nextMove } from '../../tools/rehearse/refresh/plan.ts';
 
-/** As clusters have it, and as machines that cannot run twice. */
+/** The preferences of replicated services (NEW_FIRST) and of singleton instances (OLD_FIRST). */
 const NEW_FIRST = { minHealthyPercentage: 100, maxHealthyPercentage: 134 };
 const OLD_FIRST = { minHealthyPercentage: 0, maxHealthyPercentage: 100 };
 
@@ -13,35 +13,35 @@ const old = (id: string, others: Partial<Member> = {}): Member => ({
 });
 const fresh = (id: string, others: Partial<Member> = {}): Member => old(id, { isNew: true, ...others });
 
-test('of two machines that must both serve, none goes before a third is ready', () => {
+test('terminates neither of two required instances until a third is ready', () => {
   const bounds = boundsOf(2, NEW_FIRST);
   expect(nextMove([old('1'), old('2')], bounds)).toEqual({ step: 'start' });
   expect(nextMove([old('1'), old('2'), fresh('3', { isReady: false })], bounds)).toEqual({ step: 'wait' });
   expect(nextMove([old('1'), old('2'), fresh('3')], bounds)).toEqual({ step: 'end', id: '1' });
 });
 
-test('six machines get two new ones at once, and nine three', () => {
+test('allows two extra instances in a group of six, and three in a group of nine', () => {
   expect(boundsOf(6, NEW_FIRST).machinesMax).toBe(8);
   expect(boundsOf(9, NEW_FIRST).machinesMax).toBe(12);
 });
 
-test('a machine that cannot run twice goes before the new one is started', () => {
+test('terminates a singleton instance before launching its replacement', () => {
   const bounds = boundsOf(1, OLD_FIRST);
   expect(nextMove([old('1')], bounds)).toEqual({ step: 'end', id: '1' });
   expect(nextMove([], bounds)).toEqual({ step: 'start' });
 });
 
-test('it is done when every machine is new and ready', () => {
+test('finishes when every instance is new and ready', () => {
   const bounds = boundsOf(2, NEW_FIRST);
   expect(nextMove([fresh('3'), fresh('4', { isReady: false })], bounds)).toEqual({ step: 'wait' });
   expect(nextMove([fresh('3'), fresh('4')], bounds)).toEqual({ step: 'done' });
 });
 
-test('a group without machines is done at once', () => {
+test('finishes immediately for an empty group', () => {
   expect(nextMove([], boundsOf(0, NEW_FIRST))).toEqual({ step: 'done' });
 });
 
-test('an old machine that does no work goes first, and then one of the zone with the most', () => {
+test('terminates an unready instance first, then one from the zone with the most instances', () => {
   const bounds = boundsOf(3, NEW_FIRST);
   const zones = [old('1', { zone: 'b' }), old('2'), old('3'), fresh('4', { zone: 'c' })];
   expect(nextMove(zones, bounds)).toEqual({ step: 'end', id: '2' });
@@ -50,7 +50,7 @@ test('an old machine that does no work goes first, and then one of the zone with
   expect(nextMove([...ill, fresh('4', { isReady: false })], bounds)).toEqual({ step: 'end', id: '3' });
 });
 
-test("a small group goes on with Auto Scaling's default percentages, which spare none of its machines", () =>
+test('makes progress in a small group where the default percentages leave no headroom', () =>
   expect(nextMove([old('1'), old('2')], boundsOf(2, { minHealthyPercentage: 90, maxHealthyPercentage: 100 }))).toEqual({
     step: 'start',
   }));

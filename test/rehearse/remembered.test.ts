@@ -1,9 +1,9 @@
-/** Moto is asked for its instances again only when they may have changed. */
+/** Tests the cache of moto's DescribeInstances responses. */
 
 import { expect, test } from '@jest/globals';
 import { rememberInstances } from '../../tools/rehearse/aws/remembered.ts';
 
-test('the list holds until a call of EC2 or Auto Scaling has changed something, whoever made it', async () => {
+test('caches the response until any caller performs an EC2 or Auto Scaling write', async () => {
   let calls = 0;
   const moto = rememberInstances({ call: async () => ++calls } as never);
   const ask = (operation: string, region = 'east') => moto.call({ service: 'ec2', region, operation, parameters: {} });

@@ -1,4 +1,4 @@
-/** What policies allow, and which rights a call needs: on requests as the SDK sends them, and policies as our templates have them. */
+/** Tests IAM policy evaluation, and the mapping from SDK requests to required permissions. */
 
 import { describe, expect, test } from '@jest/globals';
 import type { Properties } from '../../operator/assembly.ts';
@@ -15,7 +15,7 @@ function verdict(statement: Properties, wanted: Partial<Wanted>) {
 }
 
 describe('a policy', () => {
-  test('allows the actions and resources that it names, with stars and question marks', () => {
+  test('matches actions and resources with wildcards', () => {
     expect(verdict({ Action: 'ec2:attach*' }, {})).toBe('allowed');
     expect(verdict({ Action: ['ec2:Detach*', 's3:*'] }, {})).toBe('missing');
     expect(verdict({ Resource: 'arn:aws:ec2:us-east-1:222222222222:instance/?-1' }, {})).toBe('allowed');
@@ -23,7 +23,7 @@ describe('a policy', () => {
     expect(verdict({ Resource: INSTANCE }, { resource: '*' })).toBe('missing');
   });
 
-  test('denies before it allows', () => {
+  test('gives an explicit deny precedence over an allow', () => {
     const document = JSON.stringify({
       Statement: [
         { Effect: 'Allow', Action: 'ec2:*', Resource: '*' },
@@ -34,7 +34,7 @@ describe('a policy', () => {
     expect(judge(statementsOf(document), { action: 'ec2:DescribeVolumes', resource: '*' })).toBe('allowed');
   });
 
-  test('looks at tags, and at nothing that cannot be told', () => {
+  test('evaluates tag conditions, and ignores values that are unknown', () => {
     const Condition = { StringEquals: { 'aws:ResourceTag/picl-idp:machine': 'loadtest/ring-1' } };
     expect(verdict({ Condition }, { tags: { 'picl-idp:machine': 'loadtest/ring-1' } })).toBe('allowed');
     expect(verdict({ Condition }, { tags: { 'picl-idp:machine': 'loadtest/ring-2' } })).toBe('missing');
@@ -44,7 +44,7 @@ describe('a policy', () => {
     expect(verdict({ Resource: INSTANCE }, { resource: undefined })).toBe('allowed');
   });
 
-  test('holds to Bool, and to patterns of StringLike', () => {
+  test('supports the Bool, StringLike and StringNotLike operators', () => {
     const context = { 'kms:GrantIsForAWSResource': 'true', 'kms:ViaService': 'ec2.us-east-1.amazonaws.com' };
     expect(verdict({ Condition: { Bool: { 'kms:GrantIsForAWSResource': true } } }, { context })).toBe('allowed');
     expect(verdict({ Condition: { StringLike: { 'kms:ViaService': ['s3.*', 'ec2.*'] } } }, { context })).toBe(
@@ -54,7 +54,7 @@ describe('a policy', () => {
   });
 });
 
-/** A request as the SDK signs it. */
+/** Builds a request with the SDK's Authorization header. */
 function request(
   service: string,
   {
@@ -90,14 +90,14 @@ async function rightsOf(call: AwsCall): Promise<readonly string[]> {
   return wanted.map(({ action, resource }) => `${action} ${resource}`);
 }
 
-describe('the rights that a call needs', () => {
-  test('are on the secret, whose name AWS completes', async () => {
+describe('required permissions', () => {
+  test('use the full ARN of a secret that is requested by name', async () => {
     const call = asked('secretsmanager', 'secretsmanager.GetSecretValue', { SecretId: 'picl-idp/loadtest/log-agent' });
     const arn = SECRET.replace('us-west-2', 'us-east-1');
     expect(await rightsOf(call)).toEqual([`secretsmanager:GetSecretValue ${arn}`]);
   });
 
-  test('are on a queue or a topic, for many messages as for one', async () => {
+  test('use the single-message action for SQS and SNS batch calls', async () => {
     const QueueUrl = `https://sqs.us-east-1.amazonaws.com/${ACCOUNT}/events`;
     expect(await rightsOf(asked('sqs', 'AmazonSQS.DeleteMessageBatch', { QueueUrl }))).toEqual([
       `sqs:DeleteMessage arn:aws:sqs:us-east-1:${ACCOUNT}:events`,
@@ -107,7 +107,7 @@ describe('the rights that a call needs', () => {
     ]);
   });
 
-  test('are on both of what is joined, and on the key of an encrypted volume', async () => {
+  test('cover the volume, the instance and any KMS key for AttachVolume', async () => {
     const attach = (VolumeId: string) => form('ec2', { Action: 'AttachVolume', VolumeId, InstanceId: 'i-1' });
     expect(await rightsOf(attach('vol-2'))).toEqual([
       `ec2:AttachVolume arn:aws:ec2:us-east-1:${ACCOUNT}:volume/vol-2`,
@@ -117,7 +117,7 @@ describe('the rights that a call needs', () => {
     expect(await rightsOf(form('ec2', { Action: 'DescribeVolumes' }))).toEqual(['ec2:DescribeVolumes *']);
   });
 
-  test('are on an object, whether the host or the path names its bucket', async () => {
+  test('handle virtual-hosted-style and path-style S3 requests', async () => {
     const put = { method: 'PUT', url: '/router-1/a%20b?x-id=PutObject' };
     const host = { host: 'logs.s3.us-east-1.amazonaws.com' };
     expect(await rightsOf(request('s3', { ...put, headers: host }))).toEqual([
@@ -128,7 +128,7 @@ describe('the rights that a call needs', () => {
     ]);
   });
 
-  test('are on the path of a search domain, whose own name or that of AWS is asked', async () => {
+  test('include the request path for a known OpenSearch endpoint', async () => {
     const get = { method: 'GET', url: '/_index_template/lines' };
     const right = `es:ESHttpGet arn:aws:es:us-east-1:${ACCOUNT}:domain/logs/_index_template/lines`;
     expect(await rightsOf(request('es', { ...get, headers: { host: 'search.example.org:443' } }))).toEqual([right]);
@@ -137,7 +137,7 @@ describe('the rights that a call needs', () => {
     ]);
   });
 
-  test('to send mail are on the domain of the sender and on the set of rules', async () => {
+  test("cover the sender's domain and the configuration set for SendEmail", async () => {
     const parameters = {
       FromEmailAddress: 'Accounts <accounts@example.org>',
       ConfigurationSetName: 'prod',
@@ -150,7 +150,7 @@ describe('the rights that a call needs', () => {
     ]);
   });
 
-  test('are none to ask who one is, and an action alone where nothing tells the resource', async () => {
+  test('are empty for GetCallerIdentity, and omit a resource that cannot be determined', async () => {
     expect(await rightsOf(form('sts', { Action: 'GetCallerIdentity' }))).toEqual([]);
     expect(await rightsOf(asked('ssm', 'AmazonSSM.GetParameter', { Name: 'x' }))).toEqual([
       'ssm:GetParameter undefined',

@@ -1,4 +1,7 @@
-/** Operators look after the ring as on AWS: through a session, with volumes, snapshots, Auto Scaling and Systems Manager. */
+/**
+ * Runs Cassandra maintenance commands as on AWS, through an SSM session and with emulated volumes, snapshots and Auto
+ * Scaling.
+ */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { until } from '../support/until.ts';
@@ -7,7 +10,7 @@ import { openRehearsal, START_MS_MAX, type WholeRehearsal } from './whole/rehear
 
 const MS_MAX = 1_200_000;
 const SLOWLY = { msMax: 240_000, everyMs: 2000 };
-const [SESSION] = shellAfter('## How an operator reaches the ring', 'docs/ring-operation.md')
+const [SESSION] = shellAfter('## Connecting to the cluster', 'docs/ring-operation.md')
   .replace('.idp.', '.loadtest.idp.')
   .split(' &');
 
@@ -21,7 +24,7 @@ const piclIdp = (command: string) =>
   inOperatorShell(
     rehearsal,
     [
-      // A group of processes of its own, which ends as a whole.
+      // Run the session in its own process group, so that it can be killed as a unit.
       `set -m; ${SESSION} >/dev/null 2>&1 </dev/null & trap "kill -- -$!" EXIT; set +m`,
       'for _ in {1..60}; do (: </dev/tcp/127.0.0.1/9042) 2>/dev/null && break; sleep 1; done',
       `node tools/picl-idp.cjs ${command} --contact 127.0.0.1:9042`,
@@ -31,7 +34,7 @@ const accounts = () => piclIdp(`ring cql $E --execute 'SELECT uid, state, genera
 const signUp = () =>
   until('a sign-up', async () => (await rehearsal.console('sign-up', 'us-east-1')).code === 0, SLOWLY);
 
-/** @returns its name. */
+/** @returns the name of the new backup. */
 async function backUp(): Promise<string> {
   expect(await rehearsal.console('backup')).toMatchObject({ code: 0, stderr: '' });
   return JSON.parse(await piclIdp('ring restore $E --json')).backups.at(-1).name;
@@ -39,28 +42,32 @@ async function backUp(): Promise<string> {
 
 describe('an operator', () => {
   test(
-    'gives a node a new volume and all its rows, and doctor finds nothing at fault',
+    'replaces the volume of a node and rebuilds its data, after which doctor passes',
     async () => {
-      expect(await piclIdp('ring replace $E --node ring-5 --new-volume --yes')).toMatch(/ring-5 has its rows again$/);
-      expect(await piclIdp(`doctor $E --assembly ${rehearsal.assembly}`)).toMatch(/ring nodes: 6 give signs of life/);
+      expect(await piclIdp('ring replace $E --node ring-5 --new-volume --yes')).toMatch(/rebuilt ring-5$/);
+      expect(await piclIdp(`doctor $E --assembly ${rehearsal.assembly}`)).toMatch(
+        /ring nodes: 6 are sending heartbeats/,
+      );
     },
     MS_MAX,
   );
 
   test(
-    'puts one node back to its snapshot',
+    'restores one node from its snapshot',
     async () => {
       const backup = await backUp();
       await signUp();
       const restored = await piclIdp(`ring restore $E --node ring-2 --backup ${backup} --yes`);
-      expect(restored).toMatch(/ring-2 has its rows again$/);
-      expect(await piclIdp(`doctor $E --assembly ${rehearsal.assembly}`)).toMatch(/ring nodes: 6 give signs of life/);
+      expect(restored).toMatch(/restored ring-2$/);
+      expect(await piclIdp(`doctor $E --assembly ${rehearsal.assembly}`)).toMatch(
+        /ring nodes: 6 are sending heartbeats/,
+      );
     },
     MS_MAX,
   );
 
   test(
-    'puts the whole ring back to its snapshots, and people go on',
+    'restores the whole cluster from snapshots, after which sign-ups work',
     async () => {
       await signUp();
       const before = await accounts();

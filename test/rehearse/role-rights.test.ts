@@ -1,4 +1,4 @@
-/** Calls of a machine, held to its role and to the endpoint by which they leave its network. */
+/** Tests the authorization of an instance's calls against its role and the VPC endpoint policy. */
 
 import { expect, test } from '@jest/globals';
 import type { Properties } from '../../operator/assembly.ts';
@@ -38,13 +38,13 @@ async function refusal({ role = ROLE, endpointPolicy, address = LINK.address }: 
   return { refusal: await rights.refusalOf(call, MACHINE, address), said };
 }
 
-test("a right of the role is enough where the endpoint has no policy, and where the endpoint's own allows it", async () => {
+test('allows a call that the role permits if the endpoint has no policy or also permits it', async () => {
   expect(await refusal({})).toEqual({ refusal: undefined, said: [] });
   const endpointPolicy = { Statement: { Effect: 'Allow', Principal: '*', Action: '*', Resource: '*' } };
   expect((await refusal({ endpointPolicy })).refusal).toBeUndefined();
 });
 
-test('an endpoint stops what its policy does not allow, and nothing that goes another way', async () => {
+test('an endpoint policy applies only to calls that go through the endpoint', async () => {
   const endpointPolicy = {
     Statement: { Effect: 'Allow', Principal: '*', Action: 'secretsmanager:Describe*', Resource: '*' },
   };
@@ -52,12 +52,12 @@ test('an endpoint stops what its policy does not allow, and nothing that goes an
   expect((await refusal({ endpointPolicy, address: OUTSIDE })).refusal).toBeUndefined();
 });
 
-test('a role that is not there allows nothing; one with a policy that moto lacks is not judged, and that is said', async () => {
+test('a missing role denies everything, and an unknown managed policy allows everything with a warning', async () => {
   expect((await refusal({ role: {} })).refusal).toMatch(/because no identity-based policy allows/);
   const arn = 'arn:aws:iam::aws:policy/Unknown';
   const role = { [MACHINE.roleName]: { type: 'AWS::IAM::Role', ManagedPolicyArns: [arn] } };
   expect(await refusal({ role })).toEqual({
     refusal: undefined,
-    said: [`rights: moto does not know ${arn}, which is taken to allow everything`],
+    said: [`permissions: moto does not have the policy ${arn}; assuming that it allows everything`],
   });
 });

@@ -1,4 +1,4 @@
-/** Each environment, deployed to moto and read as a rehearsal reads it: whatever a machine's settings have it call, it reaches. */
+/** Deploys each environment to moto and checks that every instance can reach the endpoints named in its settings. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { stacksOf } from '../../operator/assembly.ts';
@@ -10,7 +10,7 @@ import { sharedStacks } from '../topology/support/assembly.ts';
 import { placesCalled } from './support/callers.ts';
 import { callsLost, type Environment, readEnvironment, targetsLost } from './support/reach.ts';
 
-/** Twenty seconds on a machine that has nothing else to do. */
+/** The deployment takes about 20 s on an idle host. */
 const DEPLOY_MS_MAX = 400_000;
 
 describe.each(['dev', 'loadtest', 'prod'])('in %s', (name) => {
@@ -29,25 +29,25 @@ describe.each(['dev', 'loadtest', 'prod'])('in %s', (name) => {
   }, MOTO_START_MS_MAX + DEPLOY_MS_MAX);
   afterAll(() => moto?.stop());
 
-  test('every resource is made', () => expect(faults).toEqual([]));
+  test('every resource is created', () => expect(faults).toEqual([]));
 
-  test('each place that a setting names is there, listens, and is reached by the rules and routes of its caller', () => {
+  test('every configured endpoint resolves, has a listener, and is allowed by routes and security groups', () => {
     expect(environment.callers.flatMap(placesCalled).length).toBeGreaterThan(0);
     expect(callsLost(environment)).toEqual([]);
   });
 
   test.each([
-    ['a rule', 'AWS::EC2::SecurityGroupEgress', 'no rule lets it out'],
+    ['a rule', 'AWS::EC2::SecurityGroupEgress', 'no egress rule'],
     ['a route', 'AWS::EC2::Route', 'no route'],
-    ['a name', 'AWS::Route53::RecordSet', 'no such name'],
-    ['a listener', 'AWS::ElasticLoadBalancingV2::Listener', 'nobody listens'],
-  ])('%s that is missing is seen', (_, type, fault) => {
-    if (name === 'dev' && type !== 'AWS::EC2::Route') return; // The box calls AWS alone.
+    ['a DNS record', 'AWS::Route53::RecordSet', 'no such name'],
+    ['a listener', 'AWS::ElasticLoadBalancingV2::Listener', 'no listener at'],
+  ])('detects %s that is missing', (_, type, fault) => {
+    if (name === 'dev' && type !== 'AWS::EC2::Route') return; // The box calls only AWS APIs.
     const { registry } = deployment;
     const without = { ...registry, ofType: (one: string) => (one === type ? [] : registry.ofType(one)) };
     expect(callsLost(readEnvironment(without)).join('\n')).toContain(fault);
   });
 
-  test('each balancer reaches its machines, at a port at which they listen', () =>
+  test('every load balancer can reach its targets on a port that they listen on', () =>
     expect(targetsLost(environment, deployment.registry)).toEqual([]));
 });

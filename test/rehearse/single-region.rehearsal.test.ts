@@ -1,4 +1,4 @@
-/** An environment with one serving region, booted from its templates: a sign-up, and generators that are raised, used and lowered. */
+/** Boots an environment with one serving region, and tests sign-up and scaling load generators up and down. */
 
 import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';

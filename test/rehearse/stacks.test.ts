@@ -1,4 +1,4 @@
-/** A deploy over a rehearsal says "done" only of stacks that stand as their templates say. */
+/** Tests that a redeployment succeeds only if the stacks end up matching their templates. */
 
 import { expect, test } from '@jest/globals';
 import type { AssembledStack } from '../../operator/assembly.ts';
@@ -8,7 +8,7 @@ import type { Deployment } from '../../tools/trial/deploy.ts';
 const release = (name: string) =>
   ({ name: 'services', region: 'us-east-1', dependencies: [], template: { name } }) as unknown as AssembledStack;
 
-/** A stack of the first release, whose machines follow a change as the test says. */
+/** Deploys a first release. The test controls how instances react to later updates. */
 async function deployed() {
   const machines = { follow: async (): Promise<void> => undefined };
   const engine = { deploy: async () => [], outputsOf: () => [], stackIdOf: () => 'id' } as unknown as Deployment;
@@ -18,14 +18,14 @@ async function deployed() {
   return { machines, deploy, status: () => stacks.stacks[0]?.status };
 }
 
-test('the templates of before are refused while an update hangs', async () => {
+test('rejects the previous template while an update is still in progress', async () => {
   const { machines, deploy } = await deployed();
   machines.follow = () => new Promise(() => undefined);
   void deploy('broken');
   await expect(deploy('first')).rejects.toThrow('services is in UPDATE_IN_PROGRESS and cannot be updated');
 });
 
-test('a change that fails half way goes back, and the next one is taken', async () => {
+test('rolls back a failed update and accepts the next one', async () => {
   const { machines, deploy, status } = await deployed();
   const faults = [new Error('no room')];
   machines.follow = async () => {

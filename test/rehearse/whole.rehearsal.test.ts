@@ -1,4 +1,4 @@
-/** The whole of loadtest, booted from its templates. Its start takes minutes, so all of these share one. */
+/** End-to-end tests of the full loadtest environment. Booting it takes minutes, so all tests share one rehearsal. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { flowCases } from './whole/flow-cases.ts';
@@ -22,5 +22,4 @@ loadTestCases(() => rehearsal);
 lossCases(() => rehearsal);
 rollCases(() => rehearsal);
 
-test('no machine has called anything of AWS that its role does not allow', async () =>
-  expect((await rehearsal.status()).refused).toEqual([]));
+test('no AWS call from an instance was denied', async () => expect((await rehearsal.status()).refused).toEqual([]));

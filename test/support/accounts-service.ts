@@ -1,4 +1,7 @@
-/** The accounts service within this process: a real webhead, keysigner and store; only the stretching is cheap, and the clock is ours. */
+/**
+ * An in-process accounts service with a real webhead, keysigner and store. It uses cheap password hashing and a fake
+ * clock.
+ */
 
 import { randomBytes } from 'node:crypto';
 import type { FastifyInstance } from 'fastify';
@@ -35,12 +38,12 @@ export interface AccountsService {
   readonly app: FastifyInstance;
   readonly fixture: StoreFixture;
   readonly service: WebheadService;
-  /** What was pushed to devices. */
+  /** The push messages sent to devices. */
   readonly pushed: { readonly devices: readonly DeviceRecord[]; readonly payload?: string }[];
   close(): Promise<void>;
 }
 
-/** The pages without what browsers run, which has its own tests. */
+/** Empty page assets. The browser code has separate tests. */
 const PAGES = { script: { name: 'script.js', content: '' }, style: { name: 'style.css', content: '' } };
 
 interface AccountsServiceOptions {
@@ -49,22 +52,22 @@ interface AccountsServiceOptions {
   /** The log of the remote dbwriter. */
   readonly log?: typeof SILENT;
   readonly exempt?: readonly string[];
-  /** Writes go through a real dbwriter on loopback, which checks what it is sent. */
+  /** Sends writes through a real dbwriter on loopback, which validates them. */
   readonly remote?: boolean;
   readonly keyring?: SealingKeyring;
-  /** The service closes it. Without one, an embedded store of its own. */
+  /** Closed with the service. Defaults to a new embedded store. */
   readonly backing?: StoreBacking;
   readonly hawkSkewSeconds?: number;
   readonly clientAddressDepth?: number;
   readonly publicUrl?: string;
-  /** What accounts store by Firefox Sync. @default another service has it */
+  /** The accounts' Firefox Sync data. @default held by an external service */
   readonly syncData?: SyncData;
 }
 
 export async function startAccountsService(options: AccountsServiceOptions = {}): Promise<AccountsService> {
   const { development = true, limits = false, remote = false, hawkSkewSeconds, clientAddressDepth = 0 } = options;
   const { publicUrl = PUBLIC_URL, exempt = [] } = options;
-  // The store's own commands stay lenient: tests stretch cheaply also where the webhead is in production.
+  // The commands stay in development mode, so that cheap hashing also works with a webhead in production mode.
   const fixture = await openStoreFixture({
     limits,
     exempt,
@@ -162,7 +165,7 @@ async function startKeysigner(domain: string, now: () => number) {
       now: Date.now,
       drainMs: 0,
     });
-  // The port is under the signature, so it must be known before the server is made.
+  // The Hawk signature covers the port, so find a free port before creating the server.
   const probe = make('http://127.0.0.1:1');
   await probe.listen({ host: '127.0.0.1', port: 0 });
   const port = listeningPort(probe);
@@ -180,5 +183,5 @@ async function startKeysigner(domain: string, now: () => number) {
   };
 }
 
-/** Made once: a key takes a while. */
+/** Shared, because key generation is slow. */
 const keySet = createKeySet(Date.now());

@@ -1,8 +1,10 @@
-"""Runs AWS's own command line for many callers in a row, without the seconds that each start of it takes.
+"""Runs AWS CLI commands from one preloaded process, which saves seconds of startup time per command.
 
-Usage: python aws-command.py URL, in an environment that has awscli. Every command asks the server at URL, whatever its service. Prints one
-line, a port on 127.0.0.1, and serves until standard input ends. A caller sends the number of its arguments and the arguments, each with a
-NUL behind it. It gets a line with the exit code and the complaints, escaped, and then what the command printed.
+Usage: python aws-command.py URL, in an environment with awscli. Every command uses URL as its endpoint. The server
+prints its port on 127.0.0.1 and runs until stdin closes.
+
+A client sends the argument count and the arguments, each terminated by NUL. It receives one line with the exit code
+and the escaped stderr, followed by stdout.
 """
 
 import os
@@ -13,17 +15,17 @@ import threading
 
 from awscli.clidriver import create_clidriver
 
-# Reading these models takes longest, so every command finds them read.
-READ_BEFORE = ["autoscaling", "cloudformation", "ec2", "elbv2", "route53", "ssm", "sts"]
+# These service models are the slowest to load.
+PRELOADED_SERVICES = ["autoscaling", "cloudformation", "ec2", "elbv2", "route53", "ssm", "sts"]
 
 
 find_address = socket.getaddrinfo
 
 
-def find_own_address(host, *rest, **named):
-    """Keeps a command that would take no heed of the URL from leaving this machine."""
+def resolve_loopback_only(host, *rest, **named):
+    """Blocks external connections, in case a command ignores the endpoint URL."""
     if host != "127.0.0.1":
-        raise OSError(f"a test asks 127.0.0.1 only, not {host}")
+        raise OSError(f"a test may connect to 127.0.0.1 only, not {host}")
     return find_address(host, *rest, **named)
 
 
@@ -37,11 +39,11 @@ def arguments(connection: socket.socket) -> list[str]:
 
 
 def run(driver, given: list[str]) -> bytes:
-    with tempfile.TemporaryFile() as printed, tempfile.TemporaryFile() as complained:
+    with tempfile.TemporaryFile() as printed, tempfile.TemporaryFile() as stderr_file:
         child = os.fork()
         if child == 0:
             os.dup2(printed.fileno(), 1)
-            os.dup2(complained.fileno(), 2)
+            os.dup2(stderr_file.fileno(), 2)
             try:
                 code = driver.main(["--endpoint-url", sys.argv[1], *given])
             except SystemExit as end:
@@ -51,23 +53,23 @@ def run(driver, given: list[str]) -> bytes:
             os._exit(code or 0)
         code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
         printed.seek(0)
-        complained.seek(0)
-        complaints = complained.read().decode().encode("unicode_escape").decode()
-        return f"{code} {complaints}\n".encode() + printed.read()
+        stderr_file.seek(0)
+        errors = stderr_file.read().decode().encode("unicode_escape").decode()
+        return f"{code} {errors}\n".encode() + printed.read()
 
 
-def end_with_input() -> None:
+def exit_on_eof() -> None:
     sys.stdin.read()
     os._exit(0)
 
 
-socket.getaddrinfo = find_own_address
+socket.getaddrinfo = resolve_loopback_only
 awscli = create_clidriver()
-for service in READ_BEFORE:
+for service in PRELOADED_SERVICES:
     awscli.session.get_service_model(service)
 server = socket.create_server(("127.0.0.1", 0))
 print(server.getsockname()[1], flush=True)
-threading.Thread(target=end_with_input, daemon=True).start()
+threading.Thread(target=exit_on_eof, daemon=True).start()
 while True:
     caller, _ = server.accept()
     with caller:

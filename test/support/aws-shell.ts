@@ -1,4 +1,4 @@
-/** A shell in which `aws` is AWS's own command line, for tests of what operators are told to type. */
+/** A shell with the real AWS CLI, for testing the commands in the operator docs. */
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
-/** The first version of the command line takes the same commands as the second, which has no package. */
+/** AWS CLI v1 accepts the same commands as v2, which is not on PyPI. */
 const AWS_VERSION = '1.46.3';
 const SAID_CHARACTERS_MAX = 4_000;
 
-/** Sends its arguments to the process that runs them, and prints and returns what that says. */
+/** A shell function that sends its arguments to a long-running CLI process and relays the output and exit code. */
 const AWS_FUNCTION = `aws() {
   local status complaints wire
   exec {wire}<>"/dev/tcp/127.0.0.1/$AWS_COMMAND_PORT" || return 255
@@ -23,7 +23,7 @@ const AWS_FUNCTION = `aws() {
   return "$status"
 }`;
 
-/** AWS's plugin opens the session that it is given. This one says which it was, and ends. */
+/** A fake Session Manager plugin that prints the session request and exits. */
 const SESSION_PLUGIN = `#!/bin/sh
 if [ "$1" = --version ]; then echo 99.0.0.0; else echo "session with $5"; fi
 `;
@@ -35,12 +35,12 @@ interface Ran {
 }
 
 export interface AwsShell {
-  /** Runs a script of bash. One at a time. */
+  /** Runs a bash script. Calls must not overlap. */
   run(script: string): Promise<Ran>;
   stop(): Promise<void>;
 }
 
-/** @returns the folder of its virtual environment. */
+/** @returns the directory of the AWS CLI's virtual environment. */
 export async function installAwsCommand(): Promise<string> {
   const folder = join(process.cwd(), '.cache', `awscli-${AWS_VERSION}`);
   await ended(
@@ -49,7 +49,7 @@ export async function installAwsCommand(): Promise<string> {
   return folder;
 }
 
-/** @param environment of a model of AWS: the command line asks its URL, and nobody else. */
+/** @param environment the AWS emulator's variables. The CLI connects only to its URL. */
 export async function startAwsShell(
   environment: Readonly<Record<'AWS_ENDPOINT_URL', string> & Record<string, string>>,
 ): Promise<AwsShell> {
@@ -59,7 +59,7 @@ export async function startAwsShell(
   const plugin = join(programs, 'session-manager-plugin');
   writeFileSync(plugin, SESSION_PLUGIN);
   chmodSync(plugin, 0o755);
-  // An empty setting is one that is not set for the SDK, and for the command line a fault.
+  // The SDK treats an empty variable as unset, but the CLI rejects it.
   const settings = Object.fromEntries(Object.entries(environment).filter(([, value]) => value !== ''));
   const program = [join(support, 'aws-command.py'), environment.AWS_ENDPOINT_URL];
   const child = spawn(join(folder, 'bin/python'), program, {
@@ -68,7 +68,7 @@ export async function startAwsShell(
   });
   const port = await Promise.race([
     once(createInterface({ input: child.stdout }), 'line').then(([line]) => String(line)),
-    once(child, 'close').then(() => Promise.reject(new Error("AWS's command line did not start"))),
+    once(child, 'close').then(() => Promise.reject(new Error('the AWS CLI did not start'))),
   ]);
   return {
     run: (script) =>
@@ -93,5 +93,5 @@ async function ended(child: ReturnType<typeof spawn>): Promise<void> {
     printed = (printed + chunk).slice(-SAID_CHARACTERS_MAX);
   });
   const [code] = await once(child, 'close');
-  if (code !== 0) throw new Error(`AWS's command line cannot be installed: ${printed}`);
+  if (code !== 0) throw new Error(`installing the AWS CLI failed: ${printed}`);
 }

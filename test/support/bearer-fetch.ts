@@ -1,8 +1,8 @@
-/** Requests as newer clients make them: with the id of a token in place of a signature. */
+/** Sends requests as newer clients do, with a bearer token ID instead of a Hawk signature. */
 
 import { deriveToken, type TokenKind } from '../../app/accounts/tokens.ts';
 
-/** As clients have them written down. */
+/** The prefixes that clients hard-code. */
 export const PREFIX_OF: Readonly<Record<TokenKind, string>> = {
   sessionToken: 'fxs',
   keyFetchToken: 'fxk',
@@ -15,12 +15,12 @@ export function tokenIdOf(token: string, kind: TokenKind = 'sessionToken'): stri
   return deriveToken(kind, Buffer.from(token, 'hex')).tokenId.toString('hex');
 }
 
-/** The header that authenticates a request with a token. */
+/** Returns the Authorization header for a token. */
 export function bearer(kind: TokenKind, token: string): { readonly authorization: string } {
   return { authorization: `Bearer ${PREFIX_OF[kind]}_${tokenIdOf(token, kind)}` };
 }
 
-/** What signs requests to paths that end so; a session all others. */
+/** The token kind by path suffix. All other paths use a session token. */
 const SIGNER: readonly (readonly [string, TokenKind])[] = [
   ['/account/keys', 'keyFetchToken'],
   ['/password/change/finish', 'passwordChangeToken'],
@@ -30,7 +30,7 @@ const SIGNER: readonly (readonly [string, TokenKind])[] = [
   ),
 ];
 
-/** Sends each request that is signed by Hawk with the id alone. */
+/** Wraps `fetch` to replace each Hawk header with the equivalent Bearer header. */
 export function bearerFetch(fetch: typeof globalThis.fetch): typeof globalThis.fetch {
   return (url, init) => {
     const headers = new Headers(init?.headers);

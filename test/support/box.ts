@@ -1,4 +1,4 @@
-/** The real box, as `npm start` runs it, for tests: on free ports, in a folder of its own. */
+/** Starts the real box (`npm start`) for a test, on free ports and in a temporary directory. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
@@ -14,36 +14,39 @@ const ROOT = process.cwd();
 
 export interface TestBox {
   readonly accountsUrl: string;
-  /** Empty where mail goes out to people. */
+  /** The mail sink's URL. Empty if the box sends real email. */
   readonly mailUrl: string;
-  /** Where tokens for sync are asked for; empty where there is no token server. */
+  /** The Sync token endpoint. Empty if there is no token server. */
   readonly tokensUrl: string;
-  /** The box's own storage service; empty where it has none. */
+  /** The built-in storage service. Empty if it is disabled. */
   readonly storageUrl: string;
   readonly dataFolder: string;
-  /** What browsers must be told to accept; undefined where the box speaks plain HTTP. */
+  /** The certificate that browsers must trust. Undefined for plain HTTP. */
   readonly certificate: ServerCertificate | undefined;
-  /** The box's own process. */
+  /** The PID of the box's main process. */
   readonly pid: number;
-  /** What the box printed on standard output. */
+  /** Returns stdout so far. */
   printed(): string;
-  /** Everything that the box and its processes printed. */
+  /** Returns stdout and stderr of the box and its children. */
   logs(): string;
-  /** The processes below the box, by what they run. */
+  /** Lists the box's descendant processes with their command lines. */
   processes(): Promise<readonly { pid: number; command: string }[]>;
-  /** Ends the box as Ctrl-C would, and removes its folder unless it is to be used again. @returns the exit code */
+  /**
+   * Stops the box gracefully, and deletes its data unless `keepData` is set.
+   * @returns the exit code.
+   */
   stop(options?: { keepData?: boolean; signal?: 'SIGTERM' | 'SIGINT' }): Promise<number | null>;
-  /** Ends the box's own process without a chance to stop anything. */
+  /** Sends SIGKILL to the main process only. */
   kill(): Promise<void>;
 }
 
 interface TestBoxOptions {
   readonly parameters?: readonly string[];
-  /** Settings as variables, in place of any parameter. */
+  /** Configures the box through environment variables instead of `parameters`. */
   readonly variables?: Readonly<Record<string, string>>;
-  /** A folder of an earlier box. */
+  /** Reuses the data directory of an earlier box. */
   readonly dataFolder?: string;
-  /** For tests that allow no 503 under constant writes: a busy disk can stall one for longer than a call's deadline. */
+  /** Stores data on a tmpfs, for tests that tolerate no 503. A busy disk can stall a write beyond the call timeout. */
   readonly isInMemory?: boolean;
   /** @default 60,000 */
   readonly readyMsMax?: number;
@@ -112,7 +115,7 @@ async function readyLine(
     if (ready !== null) return ready;
     if (child.exitCode !== null || Date.now() > deadline) {
       child.kill('SIGKILL');
-      throw new Error(`the box did not get ready:\n${output.all}`);
+      throw new Error(`the box did not become ready:\n${output.all}`);
     }
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
@@ -129,7 +132,7 @@ async function ended(
   return exit.finally(() => clearTimeout(timer));
 }
 
-/** Runs `npm start` with parameters or variables that it should refuse, or answer and leave. */
+/** Runs `npm start` with arguments or variables that should make it exit, and returns its output. */
 export async function runStart(
   parameters: readonly string[],
   variables: Readonly<Record<string, string>> = {},

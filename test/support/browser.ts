@@ -1,18 +1,18 @@
-/** The system's Chromium, driven as a person would; a machine without one is told about loudly. */
+/** Launches the system's Chromium for browser tests. */
 
 import { existsSync } from 'node:fs';
 import { type Browser, type BrowserContext, chromium, type LaunchOptions } from 'playwright-core';
 
 export const EXECUTABLE = '/usr/bin/chromium';
-/** The same engine without windows, tabs and menus, on which Chromium spends four times as much as on the pages in them. */
+/** The same engine without the browser UI, which costs four times as much as rendering the pages. */
 const HEADLESS_SHELL = '/usr/bin/chromium-headless-shell';
 
-/** Whether there is a browser to test in. Where there is none, one loud line says so; in CI that is an error. */
+/** Returns whether Chromium is installed. If not, it prints a warning, or throws in CI. */
 export function hasBrowser(): boolean {
   if (existsSync(EXECUTABLE)) return true;
   if (process.env['CI'] === 'true') throw new Error(`no ${EXECUTABLE}: tools/install-test-packages.sh installs it`);
   process.stderr.write(
-    `\n*** SKIPPED: the pages are not tested, for there is no ${EXECUTABLE}; tools/install-test-packages.sh installs it ***\n\n`,
+    `\n*** SKIPPED: browser tests, because ${EXECUTABLE} is missing; tools/install-test-packages.sh installs it ***\n\n`,
   );
   return false;
 }
@@ -22,7 +22,7 @@ export function startBrowser(options: LaunchOptions = {}): Promise<Browser> {
   return chromium.launch({ executablePath: EXECUTABLE, args, ...options });
 }
 
-/** @returns what goes wrong in the pages of a context from now on: errors that nobody caught, and what their policy forbade them. */
+/** @returns a live list of the uncaught errors and CSP violations in the context's pages. */
 export function problemsIn(context: BrowserContext): readonly string[] {
   const problems: string[] = [];
   context.on('weberror', (event) => problems.push(event.error().message));
@@ -32,7 +32,7 @@ export function problemsIn(context: BrowserContext): readonly string[] {
   return problems;
 }
 
-/** For whoever opens many pages and looks at nothing around them. */
+/** Prefers the headless shell, for tests that open many pages and need no browser UI. */
 export function startBareBrowser(): Promise<Browser> {
   return startBrowser(existsSync(HEADLESS_SHELL) ? { executablePath: HEADLESS_SHELL } : {});
 }

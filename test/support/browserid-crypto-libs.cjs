@@ -1,4 +1,5 @@
-// The arithmetic of browserid-crypto. The package joins these files when it is installed; our installs run no package's scripts, so it is done here.
+// Loads the arithmetic libraries of browserid-crypto. Its install script normally concatenates them, but we install
+// with scripts disabled.
 
 const { readFileSync } = require('node:fs');
 const { dirname, join } = require('node:path');

@@ -1,4 +1,4 @@
-/** Mozilla's own BrowserID libraries, the independent partner of our verification, and keys that both sides can use. */
+/** Wraps Mozilla's BrowserID libraries for interoperability tests, with keys that both implementations can use. */
 
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { createRequire } from 'node:module';
@@ -36,7 +36,7 @@ function openLibrary(): Library {
 }
 
 export interface SharedKey extends AssertionKey {
-  /** The same pair, as the library has it. */
+  /** The same key pair in the library's format. */
   readonly library: { readonly publicKey: LibraryKey; readonly secretKey: LibraryKey };
 }
 
@@ -49,7 +49,7 @@ const SIZES: Readonly<Record<BrowserIdAlgorithm, number>> = {
 };
 export const ALGORITHMS = Object.keys(SIZES) as BrowserIdAlgorithm[];
 
-/** Makes a key pair that the library and we can sign with. */
+/** Creates a key pair that both the library and our code can sign with. */
 export async function createSharedKey(algorithm: BrowserIdAlgorithm): Promise<SharedKey> {
   const library = openLibrary();
   const keysize = SIZES[algorithm];
@@ -89,7 +89,7 @@ interface LibraryAssertion {
   readonly expiresAt: number;
 }
 
-/** Makes a backed assertion as relying services' test suites do. */
+/** Creates a backed assertion with the library, as the test suites of relying services do. */
 export async function makeLibraryAssertion(input: LibraryAssertion): Promise<string> {
   const { issuerKey, userKey, issuer, email, audience } = input;
   const { cert, assertion } = openLibrary();
@@ -114,12 +114,16 @@ interface Verifier {
 }
 type HttpAnswer = (error: null, statusCode: number, headers: Record<string, string>, body: string) => void;
 
-/** The relying services' own code. */
+/** Loads the verifier that relying services use. */
 export function openVerifier(): Verifier {
   return load('browserid-local-verify') as Verifier;
 }
 
-/** Verifies as relying services do. @param document what an issuer says of its keys. @returns what they learn; rejects with the reason. */
+/**
+ * Verifies an assertion as relying services do, and rejects with the reason if it is invalid.
+ * @param document the issuer's support document.
+ * @returns the verified claims.
+ */
 export function verifyByLibrary(options: {
   readonly assertion: string;
   readonly audience: string;

@@ -1,4 +1,4 @@
-/** What a run of tests in CI says of tests that did not run. */
+/** Tests the summary reporter: skipped tests in CI, the slowest files, and failure descriptions. */
 
 import { afterEach, expect, test } from '@jest/globals';
 import ClosingLineReporter, { failuresOf, slowestFiles } from './closing-line-reporter.ts';
@@ -12,10 +12,10 @@ afterEach(() => {
 });
 
 test.each([
-  ['a skipped test fails it', undefined, 'pending', true],
-  ['one that has a name alone, too', undefined, 'todo', true],
-  ['one that was not asked for by name does not', 'a webhead', 'pending', false],
-  ['one that was asked for does', 'A ring', 'pending', true],
+  ['a skipped test fails the run', undefined, 'pending', true],
+  ['a todo test fails the run', undefined, 'todo', true],
+  ['a test excluded by the name pattern does not fail the run', 'a webhead', 'pending', false],
+  ['a skipped test that matches the name pattern fails the run', 'A ring', 'pending', true],
 ])('in CI, %s', (_, testNamePattern, status, fails) => {
   process.env['CI'] = 'true';
   const reporter = new ClosingLineReporter({

@@ -1,7 +1,7 @@
 /**
- * Jest's reporter that ends a run with plain lines, for people and programs: the lanes that did not run, and how many tests passed and
- * failed. With CI=true it lists the slowest files, and a skipped test fails the run. Failures are appended to the file
- * that TEST_FAILURES_FILE names, so that `.ci/run` can repeat them at its end.
+ * A Jest reporter that prints a plain-text summary: the test lanes that did not run, and the pass and fail counts. With
+ * CI=true it also lists the slowest files and fails the run if a test was skipped. Failures are appended to
+ * TEST_FAILURES_FILE, so that `.ci/run` can repeat them at the end.
  */
 
 import { appendFileSync, writeSync } from 'node:fs';
@@ -13,14 +13,14 @@ const STANDARD_OUTPUT = 1;
 const SLOWEST_FILES = 10;
 const FAILURE_LINES_MAX = 12;
 const FAILURE_LINE_CHARACTERS_MAX = 300;
-/** Jest's words for a test that is skipped, or that has a name alone. */
+/** Jest's statuses for skipped and todo tests. */
 const NOT_RUN = new Set(['pending', 'todo', 'skipped', 'disabled']);
 
-/** Of Jest's configuration, what tells a whole lane from files that were named. */
+/** The Jest options that distinguish a full lane from a run of selected files. */
 interface Selection {
   readonly runTestsByPath: boolean;
   readonly testPathPatterns: { isSet(): boolean };
-  /** Of `--testNamePattern`. */
+  /** The value of `--testNamePattern`. */
   readonly testNamePattern?: string;
 }
 
@@ -59,7 +59,7 @@ export default class ClosingLineReporter {
     this.#skippedInCi = isCi && skipped > 0;
     const file = process.env['TEST_FAILURES_FILE'];
     if (file !== undefined) appendFileSync(file, failuresOf(results).join(''));
-    // After what other reporters still have to say.
+    // Print on exit, after the other reporters.
     process.once('exit', () => {
       if (isCi) print(['slowest files:', ...slowestFiles(results)].join('\n'));
       if (this.#skippedInCi) print(`CI=true allows no skipped test, and ${skipped} were skipped`);
@@ -91,7 +91,7 @@ export function failuresOf({ testResults }: Pick<Results, 'testResults'>): reado
       const lines = stripVTControlCharacters(message).split('\n');
       const isFrame = (line: string) => /^\s+at /.test(line);
       const shown = [
-        // Without a diff's unchanged lines.
+        // Omit the unchanged lines of a diff.
         ...lines.filter((line) => /^ ?\S/.test(line)).slice(0, FAILURE_LINES_MAX),
         ...lines.filter((line) => isFrame(line) && line.includes(testFilePath)).slice(0, 1),
       ].map((line) => `  ${line.trim().slice(0, FAILURE_LINE_CHARACTERS_MAX)}\n`);
@@ -106,14 +106,14 @@ export function failuresOf({ testResults }: Pick<Results, 'testResults'>): reado
   });
 }
 
-/** How many tests did not run, though their names were asked for. */
+/** Counts the tests that match the name pattern but did not run. */
 function skippedOf({ testResults }: Results, asked: RegExp): number {
   return testResults
     .flatMap((file) => file.testResults)
     .filter(({ fullName, status }) => NOT_RUN.has(status) && asked.test(fullName)).length;
 }
 
-/** What runs the lanes of which no file ran. */
+/** Returns the commands for the lanes in which no file ran. */
 function commandsWithout({ testResults }: Results): readonly string[] {
   const ran = new Set(testResults.map(({ testFilePath }) => laneOf(testFilePath)));
   return Object.entries(LANES)

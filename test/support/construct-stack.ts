@@ -1,4 +1,4 @@
-/** A stack for the test of one construct, with the context of the real app, and what templates say, of whatever stack. */
+/** Helpers for construct tests: an app with the real CDK context, test stacks, and template queries. */
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ import { fixtureEnvironment } from '../fixtures/environments.ts';
 export interface Resource {
   readonly id: string;
   readonly Type: string;
-  // biome-ignore lint/suspicious/noExplicitAny: a test looks into templates without knowing the shape of each resource
+  // biome-ignore lint/suspicious/noExplicitAny: tests read arbitrary template properties
   readonly Properties: any;
   readonly DependsOn?: readonly string[];
   readonly DeletionPolicy?: string;
@@ -32,39 +32,42 @@ export const [DEV, LOADTEST, PROD] = ['dev', 'loadtest', 'prod'].map(fixtureEnvi
   Environment,
 ];
 
-/** An image with the release of these sources. */
+/** An image that contains the release of the current sources. */
 export const IMAGE: StartImage = {
   id: 'ami-00000000000000001',
   releaseId: '0123456789ab',
   release: RELEASE_OF_SOURCES,
 };
 
-/** Of the test file that imports this one. The CDK would leave a folder of its own in the system's for each app. */
+/** One directory per test file. The CDK would otherwise leave a temporary directory behind for each app. */
 const assemblies = mkdtempSync(join(tmpdir(), 'picl-idp-assemblies-'));
 afterAll(() => rmSync(assemblies, { recursive: true }));
 
-/** @param outdir where its assembly goes. @default a folder that is removed after the tests */
+/** @param outdir the cloud assembly directory. Defaults to a directory that is removed after the tests. */
 export function emptyApp(outdir = mkdtempSync(join(assemblies, 'app-'))): App {
-  // Synth validates; here it would take seconds for each template.
+  // `npm run synth` already validates, and validation takes seconds per template.
   process.env['CDK_VALIDATION'] = 'false';
   return new App({ context, outdir });
 }
 
-/** A stack in a region of an environment. @param scope where several stacks belong to one app. */
+/**
+ * Creates a stack in one region of an environment.
+ * @param scope an app to share between several stacks.
+ */
 export function stackIn(environment: Environment, region: Region, scope = emptyApp()): Stack {
   return new Stack(scope, `${environment.name}-${region.name}-test`, {
     env: { account: environment.account, region: region.name },
   });
 }
 
-/** The region of an environment by its place in the data. */
+/** Returns an environment's region by index. */
 export function regionOf(environment: Environment, index: number): Region {
   const region = environment.regions[index];
   if (region === undefined) throw new RangeError(`${environment.name} has no region ${index}`);
   return region;
 }
 
-/** The resources of a stack of a type, by the order of their ids. */
+/** Returns a stack's resources of one type, sorted by logical ID. */
 export function resourcesIn(stack: Stack | AssembledStack, type: string): readonly Resource[] {
   const { Resources: resources } = Stack.isStack(stack) ? Template.fromStack(stack).toJSON() : stack.template;
   return Object.entries(resources as Readonly<Record<string, Omit<Resource, 'id'>>>)
@@ -73,7 +76,7 @@ export function resourcesIn(stack: Stack | AssembledStack, type: string): readon
     .sort((left, right) => left.id.localeCompare(right.id));
 }
 
-/** The one resource of a type, or of those whose ids begin so. */
+/** Returns the only resource with this type and logical ID prefix, or throws. */
 export function onlyIn(stack: Stack | AssembledStack, type: string, idPrefix = ''): Resource {
   const [first, ...others] = resourcesIn(stack, type).filter(({ id }) => id.startsWith(idPrefix));
   if (first === undefined || others.length > 0) {

@@ -1,4 +1,4 @@
-// Jest's transformer: types are stripped by esbuild; `tsc --noEmit` is what checks them.
+// A Jest transformer that strips types with esbuild. Type checking is left to `tsc --noEmit`.
 const { transform, transformSync, version } = require('esbuild');
 const { createHash } = require('node:crypto');
 const { globSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } = require('node:fs');
@@ -9,7 +9,7 @@ const SOURCES = '{app,bench,bin,lib,operator,regions,test,tools}/**/*.ts';
 /** The output of `transformAll`, one file per cache key. */
 const PREPARED = join(ROOT, '.build/test-transforms');
 
-// `import()` becomes `require()`, which is Jest's: it needs no flag of Node's for modules in a sandbox.
+// Compile `import()` to Jest's `require()`, which does not need Node's flag for VM modules.
 const OPTIONS = {
   loader: 'ts',
   format: 'cjs',

@@ -1,4 +1,7 @@
-/** Firefox as `npx picl-idp firefox` opens it, which finds the box by its folder: without a window, so that a test can drive it. */
+/**
+ * Launches a headless, remote-controlled Firefox through `npx picl-idp firefox`, which locates the box by its data
+ * directory.
+ */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
@@ -7,27 +10,27 @@ import { findFirefox } from '../../app/operator/firefox/installed.ts';
 import { type Preferences, writePreferences } from '../../app/operator/firefox/preferences.ts';
 
 interface CommandOptions {
-  /** For the profile and what else there is to write. */
+  /** The directory for the profile and other temporary files. */
   readonly folder: string;
-  /** Of the box. */
+  /** The box's data directory. */
   readonly dataFolder: string;
-  /** Beside those that the command sets. */
+  /** Added to the preferences that the command sets. */
   readonly preferences: Preferences;
-  /** Beside those that the command gives. */
+  /** Added to the arguments that the command passes. */
   readonly parameters: readonly string[];
   readonly variables: Readonly<Record<string, string>>;
 }
 
-/** Found on the PATH in place of the browser: starts it with the profile that the command has made, and what the test adds. */
+/** A `firefox` wrapper on PATH. It adds the test's preferences and arguments, then runs the real browser. */
 const STAND_IN = `#!/bin/sh
 cat "$TEST_FOLDER/user.js" >>"$3/user.js"
 exec "$TEST_FIREFOX" $TEST_PARAMETERS "$@" 2>"$TEST_FOLDER/said"
 `;
 
 export interface OpenedFirefox {
-  /** Ends when the browser does. */
+  /** Exits when the browser exits. */
   readonly child: ChildProcess;
-  /** What the browser has printed. */
+  /** Returns the browser's stderr so far. */
   readonly said: () => Promise<string>;
 }
 
@@ -38,7 +41,7 @@ export async function openByCommand(options: CommandOptions): Promise<OpenedFire
   await writeFile(join(programs, 'firefox'), STAND_IN);
   await chmod(join(programs, 'firefox'), 0o755);
   await writePreferences(folder, preferences);
-  // What `npx` runs.
+  // The script that `npx picl-idp` runs.
   const command = ['tools/picl-idp.cjs', 'firefox', '--data', dataFolder, '--profile', join(folder, 'profile')];
   const child = spawn(process.execPath, command, {
     stdio: ['ignore', 'ignore', 'inherit'],

@@ -1,18 +1,18 @@
-/** What tests ask of Firefox from the inside, with the rights of its own windows: who is signed in, and how Sync fares. */
+/** Runs privileged (chrome-scope) code in Firefox, to inspect and control its account and Sync state. */
 
 import type { Browser } from 'puppeteer-core';
 
-/** Someone signed in, as the browser keeps them. */
+/** The signed-in user as Firefox stores it. */
 interface SignedInUser {
   readonly uid: string;
   readonly email: string;
   readonly verified: boolean;
-  /** By scope. */
+  /** Keyed by OAuth scope. */
   readonly scopedKeys: Readonly<Record<string, { readonly kid: string; readonly k: string; readonly kty: string }>>;
   readonly deviceId: string | undefined;
 }
 
-/** Words of Firefox's own: `success.login` and `success.sync` where all is well. */
+/** Firefox's status codes, which are `success.login` and `success.sync` on success. */
 interface SyncStatus {
   readonly login: string;
   readonly sync: string;
@@ -23,7 +23,7 @@ interface Bookmark {
   readonly url: string;
 }
 
-/** What there is inside of Firefox, as far as tests use it. */
+/** The Firefox modules that tests use. */
 interface Insides {
   'resource://gre/modules/FxAccounts.sys.mjs': {
     getFxAccountsSingleton(): {
@@ -61,29 +61,29 @@ declare const gBrowser: { selectedBrowser: { contentDocument: Document | null } 
 
 export interface FirefoxInside {
   /**
-   * Runs a function in the browser's own window, where all of its modules are at hand. It knows nothing of the file that it stands
-   * in; parameters and answer travel as JSON.
+   * Runs a function in the browser's chrome window, with access to all Firefox modules. The function is serialized, so
+   * it cannot use closures. Arguments and results are passed as JSON.
    */
   run<Parameters extends readonly unknown[], Answer>(
     program: (...parameters: Parameters) => Answer,
     ...parameters: Parameters
   ): Promise<Awaited<Answer>>;
-  /** Undefined where nobody is signed in. */
+  /** Returns undefined if no user is signed in. */
   signedInUser(): Promise<SignedInUser | undefined>;
-  /** Asks the accounts service whether the session still stands, as it does by itself when it is refused something. */
+  /** Checks the session with the accounts service, as Firefox does after a rejected request. */
   checkSession(): Promise<boolean>;
-  /** Syncs now, after whatever sync is under way, and tells how it went. */
+  /** Waits for any running sync, then syncs and returns the status. */
   sync(): Promise<SyncStatus>;
-  /** Signs out as the menu does, and leaves what was synced in the profile. */
+  /** Signs out as the menu item does, keeping the synced data in the profile. */
   signOut(): Promise<void>;
-  /** A preference that is a text; empty where there is none. */
+  /** Returns a string preference, or an empty string if it is unset. */
   preference(name: string): Promise<string>;
   addBookmark(bookmark: Bookmark): Promise<void>;
-  /** Gives the bookmark of that URL another title. */
+  /** Changes the title of the bookmark with this URL. */
   renameBookmark(bookmark: Bookmark): Promise<void>;
-  /** The newest hundred. */
+  /** Returns the 100 most recent bookmarks. */
   bookmarks(): Promise<readonly Bookmark[]>;
-  /** Opens the settings of Sync and presses the button to sign in. */
+  /** Opens the Sync settings and clicks the sign-in button. */
   pressSignIn(): Promise<void>;
 }
 
@@ -118,7 +118,7 @@ async function readUser(): Promise<SignedInUser | undefined> {
       const { uid, email, verified, scopedKeys = {}, device } = user;
       return { uid, email, verified, scopedKeys, deviceId: device?.id };
     } catch (error) {
-      // It refuses to answer as long as the user changes.
+      // Firefox throws while the signed-in user is changing.
       if (tries === 50) throw error;
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
@@ -135,7 +135,7 @@ async function syncNow(): Promise<SyncStatus> {
   const { Weave } = ChromeUtils.importESModule('resource://services-sync/main.sys.mjs');
   await Weave.Service.promiseInitialized;
   for (let waits = 0; Weave.Service.locked; waits += 1) {
-    if (waits > 600) throw new Error('another sync does not end');
+    if (waits > 600) throw new Error('timed out waiting for the running sync');
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
   await Weave.Service.sync({ why: 'test' });
@@ -161,24 +161,27 @@ async function readBookmarks(): Promise<Bookmark[]> {
 async function pressSignIn(): Promise<void> {
   await openPreferences('paneSync');
   for (let waits = 0; waits < 600; waits += 1) {
-    // The second is there instead for somebody who has to sign in once more.
+    // The second button is shown when the user must reauthenticate.
     for (const id of ['noFxaSignIn', 'rejectReSignIn']) {
       const button = gBrowser.selectedBrowser.contentDocument?.getElementById(id);
       if (button?.checkVisibility() === true) return button.click();
     }
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
-  throw new Error('the settings have no button to sign in');
+  throw new Error('the settings page has no sign-in button');
 }
 
-/** The driver's own connection, which it does not describe: only there can the inside be reached. */
+/** The driver's undocumented BiDi connection, which is the only way to reach the chrome scope. */
 interface Connected {
   readonly connection: {
     send(method: string, parameters: object): Promise<{ readonly result: unknown }>;
   };
 }
 
-/** @returns JSON. @throws Error with what the program threw. */
+/**
+ * @returns the result as JSON.
+ * @throws Error if the program throws.
+ */
 async function callInside(
   browser: Browser,
   { program, parameters }: { readonly program: string; readonly parameters: readonly unknown[] },

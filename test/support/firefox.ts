@@ -1,4 +1,4 @@
-/** The system's Firefox, as it is installed, with an account server of ours; nothing of it leaves the machine. */
+/** Starts the system's Firefox against our accounts server, with all external network access blocked. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -24,33 +24,38 @@ const STOP_MS_MAX = 20_000;
 const PAGE_MS_MAX = 30_000;
 const ASK_EVERY_MS = 50;
 
-/** Whether there is a Firefox to test with. Where there is none, one loud line says so; in CI that is an error. */
+/** Returns whether Firefox is installed. If not, it prints a warning, or throws in CI. */
 export function hasFirefox(): boolean {
   if (findFirefox() !== undefined) return true;
   if (process.env['CI'] === 'true') throw new Error('no Firefox: tools/install-test-packages.sh installs it');
   process.stderr.write(
-    '\n*** SKIPPED: nothing is tested with Firefox, for there is none; tools/install-test-packages.sh installs it ***\n\n',
+    '\n*** SKIPPED: Firefox tests, because Firefox is missing; tools/install-test-packages.sh installs it ***\n\n',
   );
   return false;
 }
 
-/** The box of a test is all that is needed. */
+/** A `TestBox` satisfies this interface. */
 interface TestFirefoxOptions {
-  /** Where accounts are. */
   readonly accountsUrl: string;
-  /** Of a server for which no authority of the public vouches. */
+  /** A server certificate to trust, if no public CA issued it. */
   readonly certificate?: ServerCertificate | undefined;
-  /** The data folder by which `npx picl-idp firefox` finds the box; unset: the test opens the browser itself. */
+  /**
+   * If set, Firefox is launched through `npx picl-idp firefox` with this data directory. Otherwise it is launched
+   * directly.
+   */
   readonly foundBy?: string | undefined;
 }
 
 export interface TestFirefox extends FirefoxInside {
   readonly browser: Browser;
-  /** What it wanted beyond this machine, and did not get: `HOST:PORT`, or a URL. */
+  /** The blocked external requests, each as `HOST:PORT` or a URL. */
   readonly refused: readonly string[];
-  /** Begins to sign in from the settings of Sync, as a person does. @returns the tab with the server's page */
+  /**
+   * Starts signing in from the Sync settings, as a user would.
+   * @returns the tab with the sign-in page.
+   */
   openSignIn(): Promise<Page>;
-  /** Quits as a person would, and removes the profile. */
+  /** Quits gracefully and deletes the profile. */
   stop(): Promise<void>;
 }
 
@@ -91,7 +96,7 @@ export async function startFirefox(options: TestFirefoxOptions): Promise<TestFir
   };
 }
 
-/** Without a window. The last lets the driver see and do what the browser's own windows may. */
+/** The last flag gives the driver access to the privileged chrome scope. */
 const DRIVEN = ['--headless', '--remote-debugging-port=0', '--remote-allow-system-access'];
 
 async function openItself(
@@ -112,7 +117,7 @@ async function openItself(
   return { child, said: async () => printed };
 }
 
-/** In place of what the driver's side of Firefox sets by itself, which has an account server among it. */
+/** Replaces Firefox's recommended automation preferences, because those override the accounts server. */
 const AUTOMATION: Preferences = {
   'remote.prefs.recommended': false,
   'dom.input_events.security.minNumTicks': 0,
@@ -120,10 +125,10 @@ const AUTOMATION: Preferences = {
   'focusmanager.testmode': true,
 };
 
-/** Without the second, Firefox takes no other server of its remote settings than its own. */
+/** Without MOZ_REMOTE_SETTINGS_DEVTOOLS, Firefox ignores a custom Remote Settings server. */
 const VARIABLES = { MOZ_CRASHREPORTER_DISABLE: '1', MOZ_REMOTE_SETTINGS_DEVTOOLS: '1' };
 
-/** Firefox has much to ask and to show on its own. All that it asks would be refused, but some of it is waited for. */
+/** Disables background requests and prompts. The proxy would block the requests, but Firefox waits for some of them. */
 const QUIET: Preferences = {
   ...NO_GREETING,
   'app.normandy.enabled': false,
@@ -144,12 +149,12 @@ const QUIET: Preferences = {
   'media.gmp-manager.updateEnabled': false,
   'network.captive-portal-service.enabled': false,
   'network.connectivity-service.enabled': false,
-  // Else a machine without any network but loopback is offline.
+  // Otherwise Firefox goes offline on a host that has only loopback.
   'network.manage-offline-status': false,
   'services.settings.server': 'data:,#remote-settings-dummy/v1',
 };
 
-/** Loopback needs no proxy; whatever else is asked goes to ours, and nowhere when it refuses. */
+/** Routes all non-loopback traffic through the blocking proxy, without a direct fallback. */
 const onlyThrough = (port: number): Preferences => ({
   'network.proxy.type': 1,
   'network.proxy.http': '127.0.0.1',
@@ -176,8 +181,8 @@ async function listeningAddress(child: ChildProcess, said: OpenedFirefox['said']
     const printed = await said();
     const [, found] = LISTENING.exec(printed) ?? [];
     if (found !== undefined) return found;
-    if (child.exitCode !== null) failure = `it ended with ${child.exitCode}`;
-    if (Date.now() > deadline) failure = `nothing after ${START_MS_MAX} ms`;
+    if (child.exitCode !== null) failure = `it exited with ${child.exitCode}`;
+    if (Date.now() > deadline) failure = `timed out after ${START_MS_MAX} ms`;
     if (failure !== undefined) throw new Error(`Firefox did not start: ${failure}\n${printed}`);
   }
 }

@@ -1,4 +1,4 @@
-/** The smallest Image Builder that a release step can talk to: moto has none. It answers the three calls that start and watch a bake. */
+/** A minimal fake of Image Builder, which moto lacks. It implements the three calls that start and monitor a bake. */
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
@@ -11,7 +11,7 @@ interface BakeEnd {
 }
 
 interface Bakery {
-  /** What the deployed pipeline says that it bakes. */
+  /** Returns the content hash tag of the deployed pipeline. */
   readonly contentHashOf: (kind: ImageKind) => string;
   readonly bake: (region: string, kind: ImageKind) => Promise<BakeEnd>;
 }
@@ -48,7 +48,7 @@ export async function startImageBuilder(): Promise<ImageBuilder> {
       case 'GET /GetImage':
         return { image: { state: ends.get(searchParams.get('imageBuildVersionArn') ?? '') } };
       default:
-        throw new Error(`Image Builder of the tests has no ${request.method} ${pathname}`);
+        throw new Error(`the fake Image Builder does not implement ${request.method} ${pathname}`);
     }
   };
   const server = createServer((request, response) => {
@@ -74,7 +74,7 @@ export async function startImageBuilder(): Promise<ImageBuilder> {
   };
 }
 
-/** @param arn of one of the two pipelines. @throws Error when it is none of them. */
+/** @throws Error unless the ARN belongs to one of the two release pipelines. */
 function placeOf(arn: string): { region: string; kind: ImageKind } {
   const parts = /^arn:aws:imagebuilder:([a-z0-9-]+):333333333333:image-pipeline\/picl-idp-release-(service|ring)$/.exec(
     arn,

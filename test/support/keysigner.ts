@@ -1,4 +1,4 @@
-/** A keysigner on a clock that stands still, and calls to it as a webhead signs them. */
+/** A test keysigner with a frozen clock, and a helper that signs requests to it as a webhead does. */
 
 import type { FastifyInstance } from 'fastify';
 import { createKeysignerServer, type KeysignerServerOptions } from '../../app/keysigner/server.ts';
@@ -24,7 +24,7 @@ export const REQUEST = {
   durationMs: 21_600_000,
 };
 
-/** @param changes what differs from a keysigner with room for everybody. `lines` gets what it writes down. */
+/** @param changes overrides the defaults, which have generous limits. `lines` collects the log output. */
 export function keysignerServer(
   keys: SigningKeys,
   { lines = [], ...changes }: Partial<KeysignerServerOptions> & { lines?: string[] } = {},
@@ -48,14 +48,14 @@ export function keysignerServer(
   });
 }
 
-/** Lets `burst` through; no time passes that would let more. */
+/** Allows exactly `burst` requests, because the frozen clock never refills the bucket. */
 export function limitOf(burst: number) {
   return createRateLimit({ burst, perMinute: burst, keysMax: 10, now: () => NOW });
 }
 
 /**
- * Asks as a webhead does.
- * @param changes `sent` and `sentTo` are what arrives where it is not what was signed; `at` is the caller's clock.
+ * Sends a Hawk-signed request as a webhead does.
+ * @param changes `sent` and `sentTo` replace the body and URL after signing. `at` is the caller's clock.
  */
 export async function askKeysigner(
   app: FastifyInstance,

@@ -1,19 +1,19 @@
-/** AWS KMS as far as its JSON protocol's GetPublicKey and Sign go. It really signs, by the digest, as KMS does. */
+/** A fake AWS KMS that implements GetPublicKey and Sign. It produces real signatures from a digest. */
 
 import { constants, createPublicKey, generateKeyPairSync, privateEncrypt } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-/** What stands before a SHA-256 digest in a PKCS #1 v1.5 signature. @see RFC 8017, 9.2 */
+/** The DigestInfo prefix for SHA-256 in a PKCS #1 v1.5 signature. @see RFC 8017, 9.2 */
 const DIGEST_INFO = Buffer.from('3031300d060960864801650304020105000420', 'hex');
 
 export interface LocalKms {
   readonly url: string;
-  /** While true every call is answered by a 500. */
+  /** While true, every call returns 500. */
   gone: boolean;
-  /** While true no call is answered. */
+  /** While true, calls hang without a response. */
   silent: boolean;
-  /** Makes a key and gives it the name; a name that is taken is taken away. @returns its public part, PEM */
+  /** Creates a key and points the alias at it, replacing any previous target. */
   putKey(alias: string): { arn: string; publicKeyPem: string };
   close(): void;
 }

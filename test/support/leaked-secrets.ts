@@ -1,18 +1,18 @@
-/** Looking for what should never stand in a log. */
+/** Scans logs for secrets and email addresses. */
 
-/** An address, as it is or as a URL has it. */
+/** An email address, plain or URL-encoded. */
 const ADDRESS = /[\w.+-]+(?:@|%40)[\w-]+(?:\.[\w-]+)+/gi;
 /**
- * 32 bytes and more in hex: every token, its id, every key, bundle and authPW, whatever stands before it, as the prefix of an id that a client
- * bears. Hashes of public things are shorter in our logs.
+ * At least 32 bytes of hex. This matches tokens, token IDs, keys, key bundles and authPW, with any prefix. Hashes of
+ * public values in our logs are shorter.
  */
 const LONG_HEX = /[0-9a-f]{64,}/gi;
 const HAWK_HEADER = /\b(?:Hawk id|mac|nonce)=/gi;
 
 /**
- * Finds what logs tell and should not.
- * @param known further secrets, word for word: passwords, codes of mails.
- * @returns each find, with the line that it stands in.
+ * Finds values that must never be logged.
+ * @param known additional literal secrets, such as passwords and email codes.
+ * @returns each match with its log line.
  */
 export function leakedSecrets(logs: string, known: readonly string[]): readonly { secret: string; line: string }[] {
   return logs.split('\n').flatMap((line) => {

@@ -1,4 +1,4 @@
-/** A log router in a process of its own, and how far it is with its queue. */
+/** Runs a log router as a child process and reads the progress of its queue. */
 
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,7 +6,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 interface LogRouterOptions {
-  /** How settings refer to its secret. */
+  /** The secret reference for the router's certificate. */
   readonly certificate: string;
   readonly queueFolder: string;
   /** @default 1 GB */
@@ -20,7 +20,7 @@ export interface LogRouterProcess {
   end(signal: 'SIGTERM' | 'SIGKILL'): Promise<readonly unknown[]>;
 }
 
-/** On a free port. */
+/** Returns settings for a router that listens on a free port. */
 export function logRouterSettings({ certificate, queueFolder, queueBytesMax = 1e9, searchUrl }: LogRouterOptions) {
   return {
     LOG_ROUTER_NAME: 'log-router-1',
@@ -46,7 +46,7 @@ export async function startLogRouter(options: LogRouterOptions): Promise<LogRout
     },
   });
   const ended = once(child, 'exit');
-  const failed = ended.then(([code]) => Promise.reject(new Error(`the log router ended with code ${code}`)));
+  const failed = ended.then(([code]) => Promise.reject(new Error(`the log router exited with code ${code}`)));
   failed.catch(() => undefined);
   const [{ listening }] = await Promise.race([once(child, 'message'), failed]);
   return {
@@ -58,7 +58,9 @@ export async function startLogRouter(options: LogRouterOptions): Promise<LogRout
   };
 }
 
-/** Bytes that a queue ever took, and up to where the search has them. */
+/**
+ * Returns the total bytes ever enqueued (`taken`) and the offset up to which OpenSearch has indexed them (`searched`).
+ */
 export function queueProgress(folder: string): { readonly taken: number; readonly searched: number } {
   const last = readdirSync(folder)
     .filter((name) => name.endsWith('.frames'))
@@ -75,7 +77,7 @@ function readNumber(path: string): number {
   try {
     return Number(readFileSync(path, 'utf8'));
   } catch {
-    // No reader has finished anything.
+    // The reader has not saved a position yet.
     return 0;
   }
 }

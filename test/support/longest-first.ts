@@ -1,4 +1,4 @@
-/** The order in which files of tests run: what takes longest first, so that no worker has much left to do when the others have done all. */
+/** A Jest sequencer that runs the slowest files first, so that all workers finish at about the same time. */
 
 import { existsSync } from 'node:fs';
 import testSequencer from '@jest/test-sequencer';
@@ -7,8 +7,8 @@ import testSequencer from '@jest/test-sequencer';
 const TestSequencer = testSequencer as unknown as typeof testSequencer.default;
 
 /**
- * What takes about a minute. Jest begins with what took longest in the last run; on a machine that has run none, as in CI, it goes by the size
- * of files, and these are small.
+ * Files that take about a minute. Without timings from a previous run, as in CI, Jest sorts by file size, and these
+ * files are small.
  */
 const LONGEST = [
   'test/operator/backup.system.test.ts',
@@ -23,7 +23,8 @@ const LONGEST = [
   'test/box/one-url.system.test.ts',
   // One of the slowest files of `npm test`. By its size it would run last.
   'test/storage/credentials.test.ts',
-  // The first starts the ring that most files share, and has a turn with it. The others need none of it, and go on beside those who have it.
+  // The first file starts and locks the shared Cassandra cluster. The others do not need it, so they can run in
+  // parallel.
   'test/storage/cassandra/unknown-outcomes.ring.test.ts',
   'test/operator/cluster/commands.ring.test.ts',
   'test/box/cassandra.ring.test.ts',
@@ -31,7 +32,7 @@ const LONGEST = [
 ];
 
 for (const path of LONGEST)
-  if (!existsSync(path)) throw new Error(`longest-first.ts names ${path}, which is not there`);
+  if (!existsSync(path)) throw new Error(`longest-first.ts lists ${path}, which does not exist`);
 
 type Tests = Parameters<InstanceType<typeof TestSequencer>['sort']>[0];
 

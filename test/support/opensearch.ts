@@ -1,4 +1,4 @@
-/** The real OpenSearch for tests: one for all files of a run, started by the first that needs it. */
+/** A real OpenSearch server that all test files of a run share. It starts on first use. */
 
 import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -6,13 +6,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { until } from './until.ts';
 
-/** With the jars, which the first run on a machine fetches. */
+/** Includes downloading the jars on the first run. */
 export const OPENSEARCH_START_MS_MAX = 900_000;
 
-/** @returns its URL. Files share its indices: each finds its own lines by a machine of its own. */
+/** Returns the server's URL. Indices are shared, so each test file must use a unique host name in its log lines. */
 export async function useOpenSearch(): Promise<string> {
   const run = process.env['PICL_IDP_TEST_RUN'] ?? '';
-  // `ring/end-run.cjs` ends it.
+  // `ring/end-run.cjs` stops the server.
   const folder = join(tmpdir(), `picl-idp-search-${run}-shared`);
   if (isFirst(folder)) {
     const keeper = ['--disable-warning=ExperimentalWarning', 'tools/opensearch/keeper.ts', folder, run];
@@ -28,7 +28,7 @@ export async function useOpenSearch(): Promise<string> {
   return answer;
 }
 
-/** Whether no other file of the run has made the folder. */
+/** Creates the directory, and returns false if another test file already did. */
 function isFirst(folder: string): boolean {
   try {
     mkdirSync(folder);

@@ -1,8 +1,8 @@
-/** The processes of this machine, as /proc shows them. */
+/** Lists local processes through /proc. */
 
 import { readFile } from 'node:fs/promises';
 
-/** Every descendant of a process, from /proc. */
+/** Returns all descendants of a process. */
 export async function processesBelow(pid: number): Promise<readonly { pid: number; command: string }[]> {
   const text = await readFile(`/proc/${pid}/task/${pid}/children`, 'utf8').catch(() => '');
   const children = text.split(' ').filter(Boolean).map(Number);

@@ -1,4 +1,4 @@
-/** A ring client that keeps a record of what is asked of it, statement by statement, and adds it up. */
+/** Wraps a Cassandra client to record and count the statements that it executes. */
 
 import type { RingClient, Values } from '../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../app/storage/cassandra/statements.ts';
@@ -7,12 +7,12 @@ export type StatementName = keyof typeof STATEMENTS;
 
 export interface Asked {
   readonly statement: StatementName;
-  /** In this region plainly, by several rounds in this region, or in all regions. */
+  /** A "decision" is an LWT, either regional or global (`world`). A confirmed read is a global serial read. */
   readonly how: 'read' | 'write' | 'regional-decision' | 'confirmed-read' | 'world-decision';
   readonly parameters: Values;
 }
 
-/** How often a thing was asked for. A read that is confirmed within the region alone counts as a decision there. */
+/** Statement counts by kind. A LOCAL_SERIAL read counts as a regional LWT. */
 export interface Cost {
   readonly reads: number;
   readonly writes: number;
@@ -25,11 +25,11 @@ const NAMES = new Map(Object.entries(STATEMENTS).map(([name, cql]) => [cql as st
 
 export interface RecordingClient {
   readonly client: RingClient;
-  /** How much was asked since the last time that it was taken. */
+  /** Returns the number of statements since the last `take`. */
   count(): number;
-  /** How much of what was asked has no answer yet. */
+  /** Returns the number of statements in flight. */
   unanswered(): number;
-  /** Answers what was asked since the last time, and forgets it. */
+  /** Returns the recorded statements and clears the record. */
   take(): readonly Asked[];
 }
 
@@ -76,7 +76,7 @@ export function recordingClient(client: RingClient): RecordingClient {
 
 function nameOf(cql: string): StatementName {
   const name = NAMES.get(cql);
-  if (name === undefined) throw new RangeError(`a statement must be one of the store's own: ${cql}`);
+  if (name === undefined) throw new RangeError(`the statement is not in STATEMENTS: ${cql}`);
   return name;
 }
 

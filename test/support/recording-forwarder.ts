@@ -1,15 +1,15 @@
-/** Stands before a service and keeps all that it is sent, so that a test can say what it was never told. */
+/** A reverse proxy that records every request, so that a test can assert that a service never received a value. */
 
 import { createServer, request as forward } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 export interface RecordingForwarder {
   readonly url: string;
-  /** Where requests go on to; may change while nobody asks. */
+  /** The upstream URL. Change it only while no request is in flight. */
   target: string;
-  /** In its place for paths that begin so. */
+  /** Overrides `target` by path prefix. */
   readonly targetsBelow: Map<string, string>;
-  /** Every request so far: its line, its headers and its body. */
+  /** The request line, headers and body of every request so far. */
   readonly received: readonly string[];
   stop(): Promise<void>;
 }

@@ -1,11 +1,11 @@
-/** A proxy that lets nothing through, and remembers what was wanted of it. */
+/** An HTTP proxy that rejects and records every request. */
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 interface RefusingProxy {
   readonly port: number;
-  /** What was asked for, in order: `HOST:PORT` of a tunnel, or a whole URL. */
+  /** The requests in order: `HOST:PORT` for CONNECT, and otherwise the full URL. */
   readonly refused: readonly string[];
   stop(): Promise<void>;
 }

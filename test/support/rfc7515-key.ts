@@ -1,4 +1,4 @@
-/** A published RSA key pair, and a signature that its publishers made with it: vectors that are not our own. @see RFC 7515, A.2 */
+/** An independent test vector: the RSA key pair and signature from RFC 7515, appendix A.2. */
 
 import { createPrivateKey, createPublicKey } from 'node:crypto';
 import type { KeySet } from '../../app/keysigner/key-set.ts';
@@ -27,7 +27,7 @@ export const RFC_KEY = {
   privateKeyPem: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
 };
 
-/** The pair as the one key of a set. */
+/** A key set that contains only this key. */
 export const RFC_KEY_SET: KeySet = {
   keys: [
     {

@@ -1,4 +1,4 @@
-/** A client of the accounts API that signs its requests by the independent Hawk library. */
+/** An accounts API test client that signs requests with @hapi/hawk, independently of our Hawk code. */
 
 import { randomBytes } from 'node:crypto';
 import { createRequire } from 'node:module';
@@ -26,7 +26,7 @@ export function signedClient(accounts: AccountsService) {
     { kind, token, changes = {}, payload, contentType = 'application/json' }: Signing,
   ) => {
     const { tokenId, hawkKey } = deriveToken(kind, Buffer.from(token, 'hex'));
-    // The library takes the key's bytes as they are.
+    // The library accepts the key as raw bytes.
     const credentials = { id: tokenId.toString('hex'), key: hawkKey, algorithm: 'sha256' };
     const timestamp = Math.floor(accounts.fixture.clock.now / 1000);
     return hapiHawk.client.header(PUBLIC_URL + url, method, {

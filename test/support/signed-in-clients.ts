@@ -35,7 +35,7 @@ export async function signUp({ app, service }: AccountsService) {
     isBrowser: false,
   };
   (service.clients as Map<string, OAuthClient>).set(NOTES, notes);
-  /** A GET without a payload, a POST with one. */
+  /** Sends a POST if there is a payload, and otherwise a GET. */
   const send = async (url: string, payload?: object, authorization?: string): Promise<Response> => {
     const headers = authorization === undefined ? {} : { authorization };
     const response = await app.inject(
@@ -65,7 +65,7 @@ export async function signUp({ app, service }: AccountsService) {
     code_challenge: createHash('sha256').update(VERIFIER).digest('base64url'),
     code_challenge_method: 'S256',
   };
-  /** @returns the body that redeems the code */
+  /** @returns the request body for redeeming the authorization code */
   const authorize = async (
     session: string,
     changes: { client_id?: string; scope?: string; access_type?: string } = {},

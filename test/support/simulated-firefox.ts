@@ -1,25 +1,25 @@
-/** A Firefox that a test simulates for the pages in another browser: it answers as the real one does, and fails where it is told to. */
+/** Simulates Firefox's WebChannel for page tests in another browser, with optional failure injection. */
 
 import { createHash, generateKeyPairSync, randomBytes } from 'node:crypto';
 import type { BrowserContext } from 'playwright-core';
 import { SYNC_SCOPE, THUNDERBIRD_ID, THUNDERBIRD_SYNC_SCOPE } from '../../app/oauth/scopes.ts';
 
 export interface SimulatedFirefox {
-  /** What the pages said to it, in order. */
+  /** The messages received from pages, in order. */
   readonly told: readonly { readonly command: string; readonly data: Readonly<Record<string, unknown>> }[];
-  /** Who it says is signed in. */
+  /** The user that it reports as signed in. */
   user: { readonly email: string; readonly uid: string; readonly sessionToken: string } | undefined;
-  /** Commands at which it fails. */
+  /** Commands that return an error. */
   readonly failsAt: Set<string>;
-  /** It speaks with no page any more, as after a sign-out. */
+  /** Whether the channel is closed, as after a sign-out. */
   isClosed: boolean;
-  /** What it adds to the address of a page that is to sign it in. */
+  /** The query string that Firefox appends to the sign-in URL. */
   readonly query: string;
-  /** What its code can be redeemed with. */
+  /** The PKCE code verifier. */
   readonly verifier: string;
 }
 
-/** Firefox on a computer, or on a telephone: that one answers questions alone. Thunderbird is a Firefox with a Sync of its own. */
+/** Mobile clients respond only to queries. Thunderbird behaves like desktop Firefox, but has its own Sync scope. */
 type FirefoxKind = 'desktop' | 'thunderbird' | 'android' | 'ios';
 
 const CLIENT_IDS = {
@@ -83,7 +83,7 @@ function beginFlow({ clientId, syncScope, verifier }: Readonly<Record<'clientId'
 
 declare const askSimulatedFirefox: (detail: string) => Promise<object | string | undefined>;
 
-/** Runs in the page. On iOS an object is taken, elsewhere text, and nothing is made of anything else. */
+/** Runs in the page. iOS accepts only objects and other clients only strings. Other messages are ignored. */
 function passOn(kind: FirefoxKind): void {
   const isIos = kind === 'ios';
   if (isIos) Object.defineProperty(navigator, 'userAgent', { value: 'Mozilla/5.0 (iPhone) FxiOS/150.0 Mobile' });

@@ -1,4 +1,4 @@
-/** A stack as an assembly has it, around resources that a test writes by hand. */
+/** Builds an `AssembledStack` around resources that a test declares inline. */
 
 import type { AssembledStack, Template } from '../../operator/assembly.ts';
 
@@ -6,7 +6,7 @@ export interface StackOptions extends Partial<Omit<AssembledStack, 'name' | 'tem
   readonly outputs?: Template['Outputs'];
 }
 
-/** @param name may say the environment, the region and the layer, as in `prod-us-east-1-data`. */
+/** @param name may encode the environment, region and layer, as in `prod-us-east-1-data`. */
 export function stackWith(
   name: string,
   resources: Template['Resources'],

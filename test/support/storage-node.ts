@@ -1,4 +1,6 @@
-/** A storage node for tests, written from the published protocol alone: it shares a secret with token servers, and none of our code. */
+/**
+ * A fake storage node, written only from the published protocol. It shares a secret with the token server, but no code.
+ */
 
 import { createHmac, hkdfSync, timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
@@ -9,18 +11,18 @@ import { client, server as hawkServer } from '@hapi/hawk';
 const TAG_BYTES = 32;
 
 export interface StorageNode {
-  /** Its address, as tokens name it. */
+  /** The node URL that tokens contain. */
   readonly url: string;
-  /** Of several any may have signed. */
+  /** A token signed with any of these secrets is accepted. */
   readonly secrets: string[];
-  /** What was deleted, by uid. */
+  /** The uids for which a DELETE was received. */
   readonly deleted: number[];
-  /** All that was asked, refusals too, in the order of the answers. */
+  /** All requests, including rejected ones, in response order. */
   readonly received: { readonly method: string; readonly path: string; readonly status: number }[];
   stop(): Promise<void>;
 }
 
-/** What somebody with a good token asks of their own place. */
+/** An authenticated request for the user's own data. */
 interface NodeRequest {
   /** The payload of the token. */
   readonly token: Readonly<Record<string, unknown>> & { readonly uid: number };
@@ -29,11 +31,11 @@ interface NodeRequest {
 export interface NodeAnswer {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
-  /** JSON, unless the headers say otherwise. */
+  /** JSON, unless `headers` sets another content type. */
   readonly body: string;
 }
 
-/** What a token says, at a time that each answer of a storage server tells. */
+/** Echoes the token's payload, with the timestamp header that every storage response has. */
 export const tellToken = ({ token }: NodeRequest): NodeAnswer => ({
   status: 200,
   headers: { 'x-weave-timestamp': (Date.now() / 1000).toFixed(2) },
@@ -41,11 +43,14 @@ export const tellToken = ({ token }: NodeRequest): NodeAnswer => ({
 });
 const refuse = (status: number, error: string): NodeAnswer => ({ status, body: JSON.stringify({ error }) });
 
-/** Starts a node on loopback. @param serve answers whoever has a good token: with what the token says, unless told otherwise. */
+/**
+ * Starts a node on loopback.
+ * @param serve handles authenticated requests. By default it echoes the token's payload.
+ */
 export async function startStorageNode(serve: (request: NodeRequest) => NodeAnswer = tellToken): Promise<StorageNode> {
   const answer = async (request: IncomingMessage): Promise<NodeAnswer> => {
     const { method = '', url: path = '' } = request;
-    // The Hawk library checks the request, with the key that the token stands for.
+    // The Hawk library verifies the request with the key derived from the token.
     const checked = await hawkServer
       .authenticate(request, (id: string) => credentialsOf(id, { secrets: node.secrets, node: node.url }))
       .catch((error: Error) => error);
@@ -72,7 +77,7 @@ export async function startStorageNode(serve: (request: NodeRequest) => NodeAnsw
   return node;
 }
 
-/** The payload is whatever stands before the last 32 bytes, which prove it; then come its end and its node. */
+/** Verifies a token's HMAC (its last 32 bytes), expiry and node, and derives its Hawk key. */
 function credentialsOf(token: string, { secrets, node }: { secrets: readonly string[]; node: string }) {
   const bytes = Buffer.from(token.replaceAll('-', '+').replaceAll('_', '/'), 'base64');
   const [text, tag] = [bytes.subarray(0, -TAG_BYTES), bytes.subarray(-TAG_BYTES)];
@@ -90,7 +95,10 @@ function credentialsOf(token: string, { secrets, node }: { secrets: readonly str
   return { id: token, key, algorithm: 'sha256', payload };
 }
 
-/** What a client of sync does with a token: it signs no body. @returns status, headers, and the body read as JSON */
+/**
+ * Sends a request as a Sync client does, without a payload hash.
+ * @returns the status, headers and parsed JSON body.
+ */
 export async function askNode(
   token: { readonly id: string; readonly key: string; readonly api_endpoint: string },
   { method = 'GET', path = '/info/collections', headers = {}, body }: NodeQuestion = {},
@@ -105,7 +113,7 @@ export async function askNode(
 
 interface NodeQuestion {
   readonly method?: string;
-  /** Below the user's endpoint, query included. */
+  /** Relative to the user's endpoint, including the query string. */
   readonly path?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;

@@ -1,4 +1,7 @@
-/** A store of any kind with the dbwriter's commands over it, on a clock that tests set: in process, and behind a real dbwriter on loopback. */
+/**
+ * A test fixture that runs the dbwriter's commands on any store with a fake clock, either in process or through a real
+ * dbwriter on loopback.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -28,14 +31,14 @@ import { memoryTmpdir } from './memory-tmpdir.ts';
 export const PUBLIC_URL = 'http://accounts.example:9000';
 export const SESSION_IDLE_MS = 28 * 86_400_000;
 export const CONTEXT = { clientAddress: '192.0.2.1', userAgent: 'test', acceptLanguage: 'en' };
-/** The log of what is not under test. */
+/** A logger that discards everything. */
 export const SILENT = pino({ level: 'silent' });
 
-/** What a fixture is made over. */
+/** The store that a fixture runs on. */
 export interface StoreBacking {
   readonly store: AccountStore;
   readonly reader: AccountReader;
-  /** Closes both, and clears away what they left. */
+  /** Closes the store and the reader, and deletes their data. */
   close(): Promise<void>;
 }
 
@@ -43,17 +46,17 @@ export interface StoreFixture {
   readonly store: AccountStore;
   readonly reader: AccountReader;
   readonly writer: AccountWriter;
-  /** Those that left. */
+  /** The emails that were sent. */
   readonly mails: Mail[];
   readonly queue: MailQueue;
   readonly clock: { now: number };
-  /** While true no mail leaves, or the queue takes none. */
+  /** Failure injection: `gone` makes sending fail, and `full` makes the queue reject new email. */
   readonly transport: { gone: boolean; full: boolean };
   close(): Promise<void>;
 }
 
 interface StoreFixtureOptions {
-  /** The fixture closes it. Without one, an embedded store of the fixture's own. */
+  /** Closed with the fixture. Defaults to a new embedded store. */
   readonly backing?: StoreBacking;
   readonly remote?: boolean;
   readonly development?: boolean;
@@ -66,7 +69,7 @@ interface StoreFixtureOptions {
 
 export const TEST_KEYRING: SealingKeyring = { currentKeyId: 'a', keys: new Map([['a', Buffer.alloc(32, 7)]]) };
 
-/** An embedded store in a file of its own, and a reader beside it. */
+/** Opens an SQLite store and a reader on a temporary file. */
 export async function openEmbeddedBacking(): Promise<StoreBacking & { readonly file: string }> {
   const folder = await mkdtemp(join(memoryTmpdir(), 'picl-idp-store-'));
   const file = join(folder, 'accounts.sqlite');
@@ -137,7 +140,7 @@ async function serve(commands: AccountWriter, store: AccountStore, log: typeof S
   const url = 'http://127.0.0.1:1';
   const secrets = { current: { id: 'webhead-1', key: 'ab'.repeat(32) } };
   const callers = { webhead: callerOf(COMMANDS, { commands, secrets }) };
-  // The port is under the signature, so it must be known before the server is made.
+  // The Hawk signature covers the port, so find a free port before creating the server.
   const probe = createDbwriterServer({
     log: SILENT,
     callers,
@@ -178,7 +181,7 @@ async function serve(commands: AccountWriter, store: AccountStore, log: typeof S
   };
 }
 
-/** A password as a webhead's stretcher would hand it on; version 0, since tests need no cost. */
+/** Hashes a password as the webhead does, but with the cheap verifier version 0. */
 export async function stretched(
   password: string,
   authSalt = randomBytes(32).toString('hex'),
@@ -193,7 +196,7 @@ export async function stretched(
   };
 }
 
-/** A client's signed request. */
+/** Returns the Hawk credential of a client request. */
 export function proofOf(
   kind: TokenKind,
   token: string,

@@ -1,4 +1,4 @@
-/** An empty store of each kind, and the steps by which tests give it accounts and Sync users. */
+/** Opens an empty store of each kind, with helpers that add accounts and Sync users. */
 
 import { SYNC_SERVICE } from '../../app/assignments/services.ts';
 import type { Store } from '../../app/storage/open.ts';
@@ -30,7 +30,7 @@ export async function addAccount(store: Store, number: number): Promise<SealedAc
   return account;
 }
 
-/** Sets a password without an event, as if that were not delivered yet. A reset also makes new keys. */
+/** Sets a password without an event, as if the event were not yet delivered. A reset also creates new keys. */
 export async function setPassword(
   store: Store,
   account: SealedAccountRecord,

@@ -1,13 +1,13 @@
-/** Somebody with an account at a box, who asks its token server for tokens as a client of Sync does. */
+/** A test user with an account on a box, who requests tokens as a Sync client does. */
 
 import { createAccountsClient } from '../../app/client/client.ts';
 import { createAssertionKey, signClaims } from '../../app/loadtest/assertion-maker.ts';
 import type { TestBox } from './box.ts';
 
 export interface SyncPerson {
-  /** As services know the account. */
+  /** The BrowserID principal (`uid@host`) that services see. */
   readonly email: string;
-  /** As people know it. */
+  /** The user's real email address. */
   readonly mailbox: string;
   ask(): Promise<{ status: number; body: { id: string; key: string; uid: number; api_endpoint: string } }>;
 }

@@ -1,4 +1,4 @@
-/** A Firefox of a person who has an account: signed in, and syncing. */
+/** Helpers that create an account, sign in to it in Firefox, and sync. */
 
 import { createAccountsClient } from '../../app/client/client.ts';
 import { SYNC_SCOPE } from '../../app/oauth/scopes.ts';
@@ -14,7 +14,7 @@ interface Person {
   readonly password: string;
 }
 
-/** Makes an account whose address is confirmed. */
+/** Creates an account and verifies its email. */
 export async function signUp({ accountsUrl, mailUrl }: TestBox, { email, password }: Person): Promise<void> {
   const client = createAccountsClient({ url: accountsUrl });
   const { uid } = await client.createAccount({ email, password });
@@ -23,7 +23,10 @@ export async function signUp({ accountsUrl, mailUrl }: TestBox, { email, passwor
   await client.verifyEmail({ uid, code });
 }
 
-/** Starts a Firefox with a new profile, and signs in. @param opened `by command`: as `npx picl-idp firefox` opens it */
+/**
+ * Starts Firefox with a new profile and signs in.
+ * @param opened `by command` launches it through `npx picl-idp firefox`.
+ */
 export async function startSyncingFirefox(
   { accountsUrl, dataFolder }: TestBox,
   person: Person,
@@ -34,7 +37,7 @@ export async function startSyncingFirefox(
   return firefox;
 }
 
-/** Signs in, also where Firefox knows the person and asks for the password anew. */
+/** Signs in or reauthenticates. */
 export async function signIn(firefox: TestFirefox, person: Person): Promise<void> {
   const page = await firefox.openSignIn();
   for (const [name, value] of Object.entries(person)) await page.locator(`#sign-in [name=${name}]`).fill(value);
@@ -42,7 +45,10 @@ export async function signIn(firefox: TestFirefox, person: Person): Promise<void
   await until('signed in', async () => SYNC_SCOPE in ((await firefox.signedInUser())?.scopedKeys ?? {}));
 }
 
-/** Syncs until Firefox says that all is well: right after a sign-in it may still be at it, and then says that there is no network. */
+/**
+ * Syncs until Firefox reports success. Right after sign-in, a sync may still be running, which Firefox reports as a
+ * network error.
+ */
 export function syncs(firefox: TestFirefox): Promise<void> {
   return until('synced', async () => {
     const { login, sync } = await firefox.sync();

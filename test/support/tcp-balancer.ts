@@ -1,4 +1,4 @@
-/** A balancer of TCP connections on this machine: each goes to the next target that takes it. */
+/** A local round-robin TCP load balancer that skips targets which refuse the connection. */
 
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
@@ -8,7 +8,7 @@ export interface TcpBalancer {
   close(): void;
 }
 
-/** @param targets the ports that there are at this moment: asked for at each connection */
+/** @param targets returns the current target ports. It is called for each connection. */
 export async function startTcpBalancer(targets: () => readonly number[]): Promise<TcpBalancer> {
   const sockets = new Set<Socket>();
   let turn = 0;

@@ -1,4 +1,7 @@
-/** The token server within this process, over an embedded store and the dbwriter's own commands; issuer, clock and nodes are the test's. */
+/**
+ * An in-process token server with an embedded store and the real dbwriter commands. The test controls the issuer, clock
+ * and storage nodes.
+ */
 
 import type { FastifyInstance } from 'fastify';
 import { Agent } from 'undici';
@@ -16,7 +19,7 @@ import { type AssertionVerifier, createAssertionVerifier } from '../../app/token
 import { openEmbedded, temporaryFile } from '../storage/sql/temporary.ts';
 import { SILENT } from './store-fixture.ts';
 
-/** More than any test asks at once. */
+/** Higher than any test's concurrency. */
 const WAITING_MAX = 10_000;
 const ORIGIN = 'https://token.example.org';
 export const ISSUER = 'accounts.example';
@@ -28,9 +31,9 @@ export interface TokenService {
   readonly store: Store;
   readonly figures: Figures;
   readonly clock: { now: number };
-  /** A user's assertion: good, but for what is changed. */
+  /** Returns a valid assertion with the given overrides. */
   assertion(changes?: Partial<AssertionInput>): string;
-  /** Asks for a token of sync. */
+  /** Requests a Sync token. */
   ask(headers: Readonly<Record<string, string>>, path?: string): Promise<TokenReply>;
   close(): Promise<void>;
 }
@@ -45,7 +48,7 @@ export interface TokenServiceOptions extends Partial<TokenServerOptions> {
   readonly issuers?: Issuers;
   readonly verifier?: AssertionVerifier;
   readonly newUsers?: boolean;
-  /** Where users are placed. @default NODE */
+  /** The storage node that users are assigned to. @default NODE */
   readonly node?: string;
   readonly oauth?: TokenServerOptions['provers']['oauth'];
 }

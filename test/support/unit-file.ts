@@ -1,16 +1,16 @@
-/** The units of a release, as systemd reads them: enough of the format for what ours use. */
+/** A minimal parser for the release's systemd unit files. */
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const UNITS_FOLDER = 'app/units';
 
-/** @returns names of every service, for example `picl-idp-webhead.service`. */
+/** @returns the file names of all service units, for example `picl-idp-webhead.service`. */
 export function serviceNames(): readonly string[] {
   return readdirSync(UNITS_FOLDER).filter((name) => name.endsWith('.service'));
 }
 
-/** @returns each setting's values, in their order. */
+/** @returns the values of each setting, in file order. */
 export function readUnit(name: string): ReadonlyMap<string, readonly string[]> {
   const settings = readFileSync(join(UNITS_FOLDER, name), 'utf8')
     .split('\n')

@@ -1,10 +1,10 @@
-/** Waits for what becomes true by itself. */
+/** Polls a condition until it is true. */
 
-/** Catches a hang only, so it is far longer than a loaded host needs. */
+/** Only meant to detect a hang, so it is far longer than a loaded host needs. */
 const WAIT_MS_MAX = 60_000;
 const POLL_EVERY_MS = 10;
 
-/** @throws when it does not come true in time */
+/** @throws Error on timeout. */
 export async function until(
   what: string,
   holds: () => boolean | Promise<boolean>,
@@ -12,7 +12,7 @@ export async function until(
 ): Promise<void> {
   const endsAt = Date.now() + msMax;
   while (!(await holds())) {
-    if (Date.now() > endsAt) throw new Error(`waited in vain for ${what}`);
+    if (Date.now() > endsAt) throw new Error(`timed out waiting for ${what}`);
     await new Promise((resolve) => setTimeout(resolve, everyMs));
   }
 }

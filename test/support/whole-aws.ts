@@ -1,11 +1,14 @@
-/** Moto, and in front of it the few calls of operators that moto lacks: each answers as AWS's reference says, and keeps what it was asked. */
+/**
+ * A proxy in front of moto that stubs and records the few operator calls that moto lacks. The responses follow the AWS
+ * API reference.
+ */
 
 import { createServer, request as forward, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 export interface WholeAws {
   readonly url: string;
-  /** What the calls that moto lacks were asked, by the call's name. */
+  /** The parameters of the stubbed calls, by operation name. */
   readonly asked: ReadonlyMap<string, readonly unknown[]>;
   stop(): Promise<void>;
 }
@@ -17,11 +20,11 @@ interface Call {
 
 const RECOVERY_POINT = 'arn:aws:ec2:us-east-1::snapshot/snap-0123456789abcdef0';
 
-/** Answers in XML for the services that are asked by a form, in JSON for the others. */
+/** Strings are XML for Query APIs, and objects are JSON. */
 const ANSWERS: Readonly<Record<string, unknown>> = {
   CancelInstanceRefresh: '<InstanceRefreshId>08b91cf7-8fa6-48af-b6a6-d227f40f1b9b</InstanceRefreshId>',
   CancelUpdateStack: '',
-  // Moto has the call, and fails at it.
+  // Moto's implementation of this call fails.
   DescribeVolumeStatus: '<volumeStatusSet/>',
   ContinueUpdateRollback: '',
   StartMessageMoveTask: { TaskHandle: 'eyJ0YXNrSWQiOiIxIn0=' },
@@ -37,7 +40,7 @@ const ANSWERS: Readonly<Record<string, unknown>> = {
   },
 };
 
-/** Calls of AWS Backup and of Image Builder, by method and path. */
+/** AWS Backup and Image Builder operations, by method and path. */
 const CALLS_BY_PATH: readonly (readonly [RegExp, string])[] = [
   [/^GET \/account-settings$/, 'DescribeRegionSettings'],
   [/^POST \/ListComponents$/, 'ListComponents'],
@@ -46,7 +49,7 @@ const CALLS_BY_PATH: readonly (readonly [RegExp, string])[] = [
   [/^GET \/backup-vaults\/[^/]+\/recovery-points\/?/, 'ListRecoveryPointsByBackupVault'],
 ];
 
-/** @param answers further calls that it answers itself, or other answers; a test may change them. */
+/** @param answers additional or overriding responses by operation name. A test may modify the object later. */
 export async function startWholeAws(
   motoUrl: string,
   answers: Readonly<Record<string, unknown>> = {},
@@ -81,7 +84,7 @@ export async function startWholeAws(
   };
 }
 
-/** Services are asked by a form, by a header and JSON, or by a path. */
+/** Parses a request in the JSON, REST or Query protocol. */
 function callOf(line: string, headers: IncomingHttpHeaders, body: string): Call {
   const target = headers['x-amz-target'];
   if (typeof target === 'string') return { name: target.split('.').at(-1) ?? '', parameters: JSON.parse(body || '{}') };

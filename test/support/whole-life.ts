@@ -1,4 +1,4 @@
-/** One account's whole life, lived through commands, with every secret that comes up in it; and the search for these in a dump. */
+/** Runs an account through its full lifecycle, collects every secret involved, and searches a store dump for them. */
 
 import { normalizeEmail } from '../../app/accounts/email-address.ts';
 import { deriveToken, type TokenKind } from '../../app/accounts/tokens.ts';
@@ -7,16 +7,16 @@ import type { CommandOutcome } from '../../app/storage/commands/table.ts';
 import { CONTEXT, proofOf, type StoreFixture, stretched } from './store-fixture.ts';
 
 type Outcomes = { readonly outcome: string };
-/** The outcome that a step must have had. */
+/** Asserts a command's outcome and narrows its type. */
 function having<All extends Outcomes, Name extends All['outcome']>(
   all: All,
   name: Name,
 ): Extract<All, { outcome: Name }> {
-  if (all.outcome !== name) throw new Error(`${all.outcome}, not ${name}`);
+  if (all.outcome !== name) throw new Error(`expected the outcome ${name}, got ${all.outcome}`);
   return all as Extract<All, { outcome: Name }>;
 }
 
-/** Every secret of one account's life, as it is lived: by what it is, the bytes. */
+/** Collects the bytes of each secret under a descriptive name. */
 function collector() {
   const secrets = new Map<string, Uint8Array>();
   return {
@@ -117,7 +117,7 @@ export async function liveWholeLife(fixture: StoreFixture, emailTyped: string) {
   return { secrets, uid, sessionToken };
 }
 
-/** Names of the secrets that a dump holds, in whatever writing. */
+/** Returns the names of the secrets that a dump contains as raw bytes, hex or base64. */
 export function secretsIn(dump: Buffer, secrets: ReadonlyMap<string, Uint8Array>): readonly string[] {
   const found = [...secrets].filter(([, bytes]) => {
     const value = Buffer.from(bytes);

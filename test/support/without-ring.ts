@@ -1,16 +1,16 @@
-/** Services whose settings name a ring that is not there. */
+/** Starts services that are configured with an unreachable Cassandra cluster. */
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buildPages } from '../../tools/pages.ts';
 
-/** Nobody has these addresses. */
+/** No Cassandra node uses these addresses. */
 export const LOST_NODES = ['127.0.39.1', '127.0.39.2', '127.0.39.3'];
-/** Nobody listens there. */
+/** Nothing listens on this port. */
 export const LOST_PORT = 1;
 
-/** Makes the secrets and pages that the services read from a folder. */
+/** Writes the secrets and pages that the services read from `folder`. */
 export async function prepareWithoutRing(folder: string): Promise<void> {
   const key = 'ab'.repeat(32);
   const secret = (name: string, value: unknown) =>
@@ -24,11 +24,11 @@ export async function prepareWithoutRing(folder: string): Promise<void> {
 
 interface ServiceWithoutRing {
   readonly child: ChildProcess;
-  /** Resolves when it listens. */
+  /** Resolves when the service is listening. */
   readonly url: Promise<string>;
 }
 
-/** @param variables in place of its own, or beside them */
+/** @param variables overrides or extends the default settings. */
 export function startWithoutRing(
   role: 'dbwriter' | 'webhead',
   folder: string,

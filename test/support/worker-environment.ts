@@ -1,6 +1,6 @@
 /**
- * Where tests run: in the worker's own JavaScript realm, not in one for each file as is usual with Jest. What Node has loaded can then
- * be shared by all files of a worker, for an error of a package is an `instanceof Error` for the code under test.
+ * A Jest environment that runs tests in the worker's own realm instead of one VM context per file. Test files can then
+ * share the packages that Node has loaded, and errors from those packages still pass `instanceof Error`.
  */
 
 import { flushCompileCache } from 'node:module';
@@ -20,7 +20,7 @@ export default class WorkerEnvironment {
 
   async setup(): Promise<void> {}
 
-  /** Takes back what Jest and a file of tests have set for all of the worker. */
+  /** Restores the globals that Jest and the test file changed. */
   async teardown(): Promise<void> {
     // Otherwise Node writes thousands of cache files when the worker exits, and Jest kills it for being slow.
     flushCompileCache();
@@ -29,7 +29,7 @@ export default class WorkerEnvironment {
     for (const name of Object.keys(process.env)) if (!(name in this.#variables)) delete process.env[name];
     Object.assign(process.env, this.#variables);
     for (const symbol of Object.getOwnPropertySymbols(globalThis)) {
-      // Jest keeps a file's state, limits and handlers under symbols; undici its agent, which outlives the file.
+      // Jest stores per-file state under symbols. Undici's global agent must outlive the file.
       const isOfFile = !this.#symbols.has(symbol) && !Symbol.keyFor(symbol)?.startsWith('undici.');
       if (isOfFile) Reflect.deleteProperty(globalThis, symbol);
     }
@@ -39,7 +39,7 @@ export default class WorkerEnvironment {
     return ['node', 'node-addons'];
   }
 
-  /** Nothing is compiled for it, see `worker-runtime.ts`; Jest takes a missing one for an environment that has ended. */
+  /** The context is unused (see `worker-runtime.ts`), but Jest treats a missing one as a torn-down environment. */
   getVmContext(): object {
     return {};
   }

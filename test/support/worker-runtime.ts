@@ -1,6 +1,6 @@
 /**
- * Jest's runtime, with one difference: packages are loaded once by each worker, by Node itself, which is more than a third of what the
- * tests would else cost. Our own modules are loaded anew for every file of tests, as everywhere in Jest.
+ * A Jest runtime that lets Node load packages once per worker, which saves more than a third of the test time. Project
+ * modules are still reloaded for each test file.
  */
 
 import { createRequire, isBuiltin } from 'node:module';
@@ -10,7 +10,7 @@ import jestRuntime from 'jest-runtime';
 /** The package's types describe what `require` gives; `import` gives the class itself. */
 const Runtime = jestRuntime as unknown as typeof jestRuntime.default;
 
-/** What Jest has for each file by itself, and what needs a module of `moduleNameMapper`. */
+/** Project modules, Jest's per-file packages, and packages that depend on `moduleNameMapper`. */
 const LOADED_BY_JEST = /^(?:[./]|jest-|@jest\/|expect$|browserid-)/;
 
 interface Executor {
@@ -30,7 +30,7 @@ export default class WorkerRuntime extends Runtime {
   constructor(...parameters: Parameters) {
     const { getBuiltinModule } = process;
     super(...parameters);
-    // Jest has put one of this file into the worker's `process`.
+    // Undo Jest's per-file override on the shared `process` object.
     process.getBuiltinModule = getBuiltinModule;
     const { executor } = this as unknown as { executor: Executor };
     executor.compile = (source, filename) => {

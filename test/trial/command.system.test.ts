@@ -1,4 +1,4 @@
-/** `npm run trial` as a developer calls it, on a small assembly with a mistake in it. */
+/** Runs `npm run trial` on a small assembly that contains an error. */
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { CfnSubnet, CfnVPC } from 'aws-cdk-lib/aws-ec2';
@@ -21,22 +21,22 @@ beforeAll(() => {
 afterAll(() => assembly.remove());
 
 test(
-  'it shows by stack what was made and what was refused, and fails',
+  'reports created and failed resources per stack, and exits with 1',
   async () =>
     expect(await trial('prod')).toEqual({
       code: 1,
       stderr: '',
-      stdout: `prod-us-west-2-network   1 made, 1 at fault
-  FAULT    Subnet (AWS::EC2::Subnet): InvalidSubnet.Range: The CIDR '10.99.0.0/24' is invalid.
-prod-us-west-2-services  1 made
+      stdout: `prod-us-west-2-network   1 created, 1 failed
+  FAILED   Subnet (AWS::EC2::Subnet): InvalidSubnet.Range: The CIDR '10.99.0.0/24' is invalid.
+prod-us-west-2-services  1 created
 
-2 made, 1 at fault
+2 created, 1 failed
 `,
     }),
   MOTO_START_MS_MAX,
 );
 
-test('an environment that the assembly lacks is refused with those that there are', async () =>
+test('rejects an unknown environment and lists the valid ones', async () =>
   expect(await trial('stage')).toEqual({
     code: 1,
     stdout: '',

@@ -1,9 +1,9 @@
-/** Properties that were read back are compared with the declared ones: defaults are no difference, and a difference names its place. */
+/** Tests the comparison of declared and actual resource properties. */
 
 import { expect, test } from '@jest/globals';
 import { differencesOf } from '../../tools/trial/compare.ts';
 
-test('ids, defaults, the order of a list and the case of names are no difference', () => {
+test('ignores IDs, defaults, list order and the case of property names', () => {
   const declared = {
     Size: '10',
     Tags: [
@@ -25,7 +25,7 @@ test('ids, defaults, the order of a list and the case of names are no difference
   expect(differencesOf(declared, actual)).toEqual([]);
 });
 
-test('a document is the same as text and as an object', () =>
+test('treats a JSON string and the equivalent object as equal', () =>
   expect(
     differencesOf(
       { Policy: { Version: '2012-10-17', Statement: [] } },
@@ -33,20 +33,20 @@ test('a document is the same as text and as an object', () =>
     ),
   ).toEqual([]));
 
-test('another value is a difference, named by its place', () =>
+test('reports a changed value with its path', () =>
   expect(
     differencesOf({ Ebs: { VolumeSize: 8, Encrypted: true } }, { Ebs: { VolumeSize: 12, Encrypted: true } }),
   ).toEqual([{ path: 'Ebs.VolumeSize', declared: 8, actual: 12 }]));
 
-test('of a list, the items that do not stand are named', () =>
+test('reports the missing items of a list', () =>
   expect(differencesOf({ SubnetIds: ['subnet-1', 'subnet-2'] }, { SubnetIds: ['subnet-1'] })).toEqual([
     { path: 'SubnetIds', declared: ['subnet-2'], actual: ['subnet-1'] },
   ]));
 
-test('what is not there at all is a difference of the whole', () =>
+test('reports a missing resource with an empty path', () =>
   expect(differencesOf({ Size: 10 }, undefined)).toEqual([{ path: '', declared: { Size: 10 }, actual: undefined }]));
 
-test('a member that nobody tells is left out, and compared where it is told', () => {
+test('compares a write-only property only if it is returned', () => {
   const writeOnly = ['Description'];
   expect(differencesOf({ Rule: { Description: 'a' } }, { Rule: {} }, writeOnly)).toEqual([]);
   expect(differencesOf({ Rule: { Description: 'a' } }, { Rule: { Description: 'b' } }, writeOnly)).toHaveLength(1);

@@ -1,4 +1,4 @@
-/** A policy that names what nobody has would fail at its first use: the trial finds it before. */
+/** Tests the detection of policy ARNs that point to nonexistent resources. */
 
 import { expect, test } from '@jest/globals';
 import type { Properties, TemplateValue } from '../../operator/assembly.ts';
@@ -17,7 +17,7 @@ created('AWS::Logs::LogGroup', '/idp/errors', { LogGroupName: '/idp/errors' });
 const named = (...resources: readonly TemplateValue[]) =>
   danglingArns({ declared: { Statement: [{ Resource: resources }] } }, registry);
 
-test('a queue, a secret with its replica, and a part of a log group are known by their names', () =>
+test('accepts the ARNs of an existing queue, secret, secret replica and log group', () =>
   expect(
     named(
       'arn:aws:sqs:eu-west-1:222222222222:mails',
@@ -27,17 +27,17 @@ test('a queue, a secret with its replica, and a part of a log group are known by
     ),
   ).toEqual([]));
 
-test('a name that nothing has is a difference, with its place', () =>
+test('reports an unknown name with its path', () =>
   expect(named('arn:aws:sqs:eu-west-1:222222222222:mails', 'arn:aws:sqs:eu-west-1:222222222222:mail')).toEqual([
     { path: 'Statement.0.Resource.1', declared: 'arn:aws:sqs:eu-west-1:222222222222:mail', actual: undefined },
   ]));
 
-test('a name in a region where nothing has it is one as well, also inside a document that is text', () => {
+test('reports an ARN in the wrong region, including inside a JSON string', () => {
   const arn = 'arn:aws:secretsmanager:us-east-1:222222222222:secret:idp/key-set-??????';
   expect(named(JSON.stringify({ Resource: arn })).map(({ declared }) => declared)).toEqual([arn]);
 });
 
-test('a name with a wildcard, and a service whose ids nobody can write out, are left alone', () =>
+test('ignores wildcards and services with generated IDs', () =>
   expect(named('arn:aws:sqs:eu-west-1:222222222222:*', 'arn:aws:ec2:eu-west-1:222222222222:volume/vol-1')).toEqual([]));
 
 function created(type: string, physicalId: string, declared: Properties): void {

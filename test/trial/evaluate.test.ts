@@ -1,10 +1,10 @@
-/** Values of templates, computed as CloudFormation does, and refused where they lead nowhere. */
+/** Tests the evaluation of CloudFormation intrinsic functions. */
 
 import { expect, test } from '@jest/globals';
 import type { TemplateValue } from '../../operator/assembly.ts';
 import { evaluate, type Scope } from '../../tools/trial/evaluate.ts';
 
-/** A world of one network, in a stack whose condition `IsProd` does not hold. */
+/** A stack with one VPC, in which the condition `IsProd` is false. */
 const scope: Scope = {
   ref: (name) => {
     if (name === 'AWS::Region') return 'us-east-1';
@@ -23,7 +23,7 @@ const scope: Scope = {
 // biome-ignore-start lint/suspicious/noTemplateCurlyInString: they are placeholders of CloudFormation
 const CASES: readonly (readonly [name: string, value: TemplateValue, expected: TemplateValue])[] = [
   ['a literal', { Size: 10, Encrypted: true }, { Size: 10, Encrypted: true }],
-  ['a reference in the depth', { Networks: [{ Id: { Ref: 'Vpc' } }] }, { Networks: [{ Id: 'vpc-1' }] }],
+  ['a nested Ref', { Networks: [{ Id: { Ref: 'Vpc' } }] }, { Networks: [{ Id: 'vpc-1' }] }],
   ['an attribute', { 'Fn::GetAtt': ['Zone', 'Id'] }, "Zone's Id"],
   ['an attribute with dots in its name', { 'Fn::GetAtt': 'Search.Endpoint.Address' }, "Search's Endpoint.Address"],
   ['an import', { 'Fn::ImportValue': 'network:Vpc' }, 'exported as network:Vpc'],
@@ -32,24 +32,24 @@ const CASES: readonly (readonly [name: string, value: TemplateValue, expected: T
     { 'Fn::GetStackOutput': { StackName: 'peering', Region: 'us-west-2', OutputName: 'Link' } },
     'Link of peering in us-west-2',
   ],
-  ['joined text', { 'Fn::Join': ['/', ['a', { Ref: 'Vpc' }]] }, 'a/vpc-1'],
+  ['Fn::Join', { 'Fn::Join': ['/', ['a', { Ref: 'Vpc' }]] }, 'a/vpc-1'],
   [
-    'text with placeholders',
+    'Fn::Sub',
     { 'Fn::Sub': '${Vpc} in ${AWS::Region}: ${Zone.Id}, ${!Literal}' },
     "vpc-1 in us-east-1: Zone's Id, ${Literal}",
   ],
-  ['placeholders of its own', { 'Fn::Sub': ['${Name}', { Name: { Ref: 'Vpc' } }] }, 'vpc-1'],
-  ['one of a list', { 'Fn::Select': [1, ['a', { Ref: 'Vpc' }]] }, 'vpc-1'],
-  ['a part of a text', { 'Fn::Select': ['0', { 'Fn::Split': ['-', { Ref: 'Vpc' }] }] }, 'vpc'],
-  ['user data', { 'Fn::Base64': { 'Fn::Join': ['', ['#!/bin/sh\n', { Ref: 'Vpc' }]] } }, 'IyEvYmluL3NoCnZwYy0x'],
-  ['a choice', { 'Fn::If': ['IsProd', 'large', 'small'] }, 'small'],
+  ['Fn::Sub with a variable map', { 'Fn::Sub': ['${Name}', { Name: { Ref: 'Vpc' } }] }, 'vpc-1'],
+  ['Fn::Select', { 'Fn::Select': [1, ['a', { Ref: 'Vpc' }]] }, 'vpc-1'],
+  ['Fn::Split', { 'Fn::Select': ['0', { 'Fn::Split': ['-', { Ref: 'Vpc' }] }] }, 'vpc'],
+  ['Fn::Base64', { 'Fn::Base64': { 'Fn::Join': ['', ['#!/bin/sh\n', { Ref: 'Vpc' }]] } }, 'IyEvYmluL3NoCnZwYy0x'],
+  ['Fn::If', { 'Fn::If': ['IsProd', 'large', 'small'] }, 'small'],
   [
-    'no value, and with it the member',
+    'AWS::NoValue removes the property',
     { Size: 10, Iops: { 'Fn::If': ['IsProd', 3000, { Ref: 'AWS::NoValue' }] } },
     { Size: 10 },
   ],
   [
-    'the condition of a policy, which is a member as any other',
+    "a policy's Condition is left unchanged",
     { Effect: 'Allow', Condition: { Bool: { 'aws:SecureTransport': 'false' } } },
     { Effect: 'Allow', Condition: { Bool: { 'aws:SecureTransport': 'false' } } },
   ],
@@ -59,12 +59,12 @@ const CASES: readonly (readonly [name: string, value: TemplateValue, expected: T
 test.each(CASES)('%s', (_, value, expected) => expect(evaluate(value, scope)).toEqual(expected));
 
 test.each([
-  ['a reference to nothing', { Ref: 'Missing' }, 'refers to Missing'],
-  ['an item beyond a list', { 'Fn::Select': [2, ['a', 'b']] }, 'Fn::Select: got 2, allowed: 0 to 1'],
-  ['a condition that nobody wrote', { 'Fn::If': ['IsDev', 1, 2] }, 'refers to the condition IsDev'],
+  ['an unresolved Ref', { Ref: 'Missing' }, 'refers to Missing'],
+  ['an index out of range', { 'Fn::Select': [2, ['a', 'b']] }, 'Fn::Select: got 2, allowed: 0 to 1'],
+  ['an undefined condition', { 'Fn::If': ['IsDev', 1, 2] }, 'refers to the condition IsDev'],
   [
-    'a function that it does not know',
+    'an unsupported function',
     { 'Fn::Cidr': ['10.0.0.0/16', 2, 8] },
     /^function: got Fn::Cidr, allowed: Ref, Fn::GetAtt, /,
   ],
-])('%s is refused', (_, value, message) => expect(() => evaluate(value, scope)).toThrow(message));
+])('rejects %s', (_, value, message) => expect(() => evaluate(value, scope)).toThrow(message));

@@ -1,17 +1,17 @@
-/** Stacks and resources are made after what they need, and those that need each other are refused. */
+/** Tests the dependency order of stacks and resources. */
 
 import { expect, test } from '@jest/globals';
 import { resourcesInOrder, stacksInOrder } from '../../tools/trial/order.ts';
 import { stackWith } from '../support/stack-with.ts';
 
-test('a stack comes after those that it needs, and a stack elsewhere holds nobody up', () => {
+test('sorts stacks after their dependencies, and ignores dependencies outside the set', () => {
   const services = stackWith('services', {}, { dependencies: ['network', 'stack-of-another-environment'] });
   const network = stackWith('network', {}, { dependencies: ['lifetime'] });
   const order = stacksInOrder([services, network, stackWith('lifetime', {})]).map(({ name }) => name);
   expect(order).toEqual(['lifetime', 'network', 'services']);
 });
 
-test('a resource comes after those that it refers to, in whatever way', () => {
+test('sorts resources by Ref, Fn::GetAtt, Fn::Sub and DependsOn', () => {
   const { template } = stackWith('network', {
     Route: { Type: 'AWS::EC2::Route', Properties: { RouteTableId: { Ref: 'Table' } }, DependsOn: 'Attachment' },
     Attachment: { Type: 'AWS::EC2::VPCGatewayAttachment', Properties: { VpcId: { 'Fn::GetAtt': ['Vpc', 'VpcId'] } } },
@@ -22,10 +22,10 @@ test('a resource comes after those that it refers to, in whatever way', () => {
   expect(resourcesInOrder(template)).toEqual(['Vpc', 'Attachment', 'Table', 'Route']);
 });
 
-test('resources that need each other are refused, with the way from one to the next', () => {
+test('rejects a circular dependency and shows the cycle', () => {
   const { template } = stackWith('network', {
     One: { Type: 'AWS::EC2::SecurityGroup', Properties: { GroupDescription: { Ref: 'Other' } } },
     Other: { Type: 'AWS::EC2::SecurityGroup', DependsOn: ['One'] },
   });
-  expect(() => resourcesInOrder(template)).toThrow('these need each other: One -> Other -> One');
+  expect(() => resourcesInOrder(template)).toThrow('circular dependency: One -> Other -> One');
 });

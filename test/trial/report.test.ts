@@ -1,4 +1,4 @@
-/** What a developer reads after a deploy on trial. */
+/** Tests the report of a trial deployment. */
 
 import { expect, test } from '@jest/globals';
 import type { Properties } from '../../operator/assembly.ts';
@@ -9,36 +9,36 @@ import { stackWith } from '../support/stack-with.ts';
 const NETWORK = stackWith('network', {});
 const IMAGES = stackWith('images', {});
 
-test('a sound deploy says so, and what moto lacks', () => {
+test('reports success and lists the types that moto lacks', () => {
   const trial = trialOf([], []);
   expect(isSound(trial)).toBe(true);
   expect(reportLines(trial)).toEqual([
-    'network  1 made',
+    'network  1 created',
     'images   1 modelled, 1 only checked',
     '',
-    '1 made, 1 modelled, 1 only checked; all as declared',
+    '1 created, 1 modelled, 1 only checked; all as declared',
     'modelled, since moto lacks them: 1 AWS::ImageBuilder::Image',
     'checked, since moto lacks them: 1 AWS::SSM::Association',
   ]);
 });
 
-test('each fault and each difference has a line below its stack; what only waits is counted', () => {
+test('lists errors and differences under their stack, and only counts skipped resources', () => {
   const fault = { stack: 'images', id: 'Recipe', type: 'AWS::ImageBuilder::ImageRecipe' };
   const trial = trialOf(
     [{ path: 'CidrBlock', declared: '10.1.0.0/16', actual: '10.2.0.0/16' }],
     [
       { ...fault, message: 'refers to Component, which the template does not have', waits: false },
-      { ...fault, id: 'Pipeline', message: 'images/Recipe was not made', waits: true },
+      { ...fault, id: 'Pipeline', message: 'images/Recipe was not created', waits: true },
     ],
   );
   expect(isSound(trial)).toBe(false);
   expect(reportLines(trial).slice(0, 6)).toEqual([
-    'network  1 made, 1 unlike their template',
+    'network  1 created, 1 differing from the template',
     '  DIFFERS  Vpc.CidrBlock (AWS::EC2::VPC): declared "10.1.0.0/16", actual "10.2.0.0/16"',
-    'images   1 modelled, 1 only checked, 1 at fault, 1 waiting for those',
-    '  FAULT    Recipe (AWS::ImageBuilder::ImageRecipe): refers to Component, which the template does not have',
+    'images   1 modelled, 1 only checked, 1 failed, 1 skipped',
+    '  FAILED   Recipe (AWS::ImageBuilder::ImageRecipe): refers to Component, which the template does not have',
     '',
-    '1 made, 1 modelled, 1 only checked, 1 unlike their template, 1 at fault, 1 waiting for those',
+    '1 created, 1 modelled, 1 only checked, 1 differing from the template, 1 failed, 1 skipped',
   ]);
   expect(reportJson(trial)).toMatchObject({
     resources: [

@@ -1,4 +1,4 @@
-/** The templates of loadtest, made at moto resource by resource; and templates that are wrong, each found by what AWS would say to it. */
+/** Deploys loadtest's templates to moto, and checks that invalid templates fail as they would on AWS. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { type AssembledStack, items, members, resourcesOf, stacksOf } from '../../operator/assembly.ts';
@@ -12,7 +12,7 @@ import { LOADTEST } from '../support/construct-stack.ts';
 import { stackWith } from '../support/stack-with.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
 
-/** Twenty seconds on a machine that has nothing else to do. */
+/** The deployment takes about 20 s on an idle host. */
 const DEPLOY_MS_MAX = 300_000;
 
 let moto: Moto;
@@ -35,13 +35,13 @@ describe('loadtest', () => {
     trial = await tryDeploy(moto, stacksOf(sharedStacks(), 'loadtest'), [LOADTEST.publicZone]);
   }, DEPLOY_MS_MAX);
 
-  test('is created whole, and as its templates declare it', () => {
+  test('creates every resource as declared', () => {
     expect(trial.faults).toEqual([]);
     expect(trial.inspected.filter(({ differences }) => differences.length > 0)).toEqual([]);
     expect(trial.registry.resources.length).toBe(resourcesOf(trial.stacks).length);
   });
 
-  test('says what moto lacks, and so nobody has tried', () => {
+  test('reports the types that moto lacks', () => {
     const typesThatAre = (coverage: Coverage) =>
       [
         ...new Set(
@@ -58,7 +58,7 @@ describe('loadtest', () => {
     expect(typesThatAre('checked')).toEqual(['AWS::ImageBuilder::LifecyclePolicy', 'AWS::SSM::Association']);
   });
 
-  test('tells a resource by the id of its template, and the same one by that of AWS', () => {
+  test('finds a resource by logical ID and by physical ID', () => {
     const [network] = trial.registry.ofType('AWS::EC2::VPC').filter(({ stack }) => stack.region === 'us-west-2');
     expect(network?.physicalId).toMatch(/^vpc-[0-9a-f]+$/);
     const { stack, id, physicalId = '' } = network ?? {};
@@ -67,7 +67,7 @@ describe('loadtest', () => {
     expect(trial.registry.byPhysicalId(physicalId, 'us-east-1')).toBeUndefined();
   });
 
-  test('runs the machines of each cluster, spread over zones, and registers them where clients come in', async () => {
+  test('spreads instances across zones and registers them with their target group', async () => {
     const [webheads] = trial.registry
       .ofType('AWS::AutoScaling::AutoScalingGroup')
       .filter(({ stack, id }) => stack.name === 'loadtest-us-east-1-services' && id.startsWith('Webhead'));
@@ -84,7 +84,7 @@ describe('loadtest', () => {
   });
 });
 
-describe('a template is refused', () => {
+describe('reports an error for', () => {
   const NETWORK = { Vpc: { Type: 'AWS::EC2::VPC', Properties: { CidrBlock: '10.1.0.0/16' } } };
   const subnet = (properties: object) => ({
     Type: 'AWS::EC2::Subnet',
@@ -92,7 +92,7 @@ describe('a template is refused', () => {
   });
   const queue = { Type: 'AWS::SQS::Queue', Properties: { QueueName: 'mails' } };
 
-  test('that refers to what it does not have, and the rest is made', async () => {
+  test('an unresolved reference, and still creates the other resources', async () => {
     const stack = stackWith('refers', { ...NETWORK, Subnet: subnet({ VpcId: { Ref: 'Network' } }) });
     const { faults, registry } = await deploy([stack], moto);
     expect(faults).toEqual([
@@ -107,7 +107,7 @@ describe('a template is refused', () => {
     expect(registry.resources.map(({ id }) => id)).toEqual(['Vpc']);
   });
 
-  test('whose subnet is outside of its network; what needs the subnet waits', async () => {
+  test('a subnet outside its VPC, and skips its dependents', async () => {
     const stack = stackWith('outside', {
       ...NETWORK,
       Subnet: subnet({ VpcId: { Ref: 'Vpc' }, CidrBlock: '10.2.0.0/24' }),
@@ -115,11 +115,11 @@ describe('a template is refused', () => {
     });
     expect(await messagesOf(stack)).toEqual([
       "Subnet: InvalidSubnet.Range: The CIDR '10.2.0.0/24' is invalid.",
-      'Interface: outside/Subnet was not made',
+      'Interface: outside/Subnet was not created',
     ]);
   });
 
-  test('as a whole, when its resources need each other; the next one is made', async () => {
+  test('a circular dependency, and still deploys the next stack', async () => {
     const group = (id: string) => ({ Type: 'AWS::EC2::InternetGateway', DependsOn: id });
     const { faults, registry } = await deploy(
       [stackWith('round', { A: group('B'), B: group('A') }), stackWith('next', NETWORK)],
@@ -130,14 +130,14 @@ describe('a template is refused', () => {
         stack: 'round',
         id: 'template',
         type: 'the whole',
-        message: 'these need each other: A -> B -> A',
+        message: 'circular dependency: A -> B -> A',
         waits: false,
       },
     ]);
     expect(registry.resources.map(({ stack }) => stack.name)).toEqual(['next']);
   });
 
-  test('that imports what no stack exports yet', async () => {
+  test('an import that no stack exports yet', async () => {
     const exported = { Id: { Value: { Ref: 'Vpc' }, Export: { Name: 'late:Id' } } };
     const late = stackWith('late', NETWORK, { outputs: exported });
     const early = stackWith('early', { Subnet: subnet({ VpcId: { 'Fn::ImportValue': 'late:Id' } }) });
@@ -145,7 +145,7 @@ describe('a template is refused', () => {
     expect(await messagesOf({ ...early, dependencies: ['late'] }, late)).toEqual([]);
   });
 
-  test('that imports from a stack in which the resource has a fault, and only waits for it', async () => {
+  test('a failed exported resource, and marks its importers as skipped', async () => {
     const exported = { Id: { Value: { Ref: 'Subnet' }, Export: { Name: 'broken:Id' } } };
     const broken = stackWith('broken', { Subnet: subnet({ VpcId: 'vpc-0' }) }, { outputs: exported });
     const waiting = stackWith('waiting', {
@@ -159,17 +159,17 @@ describe('a template is refused', () => {
     ]);
   });
 
-  test('whose name is taken, although the service itself would take the call', async () => {
+  test('a name collision, even if the service API would accept it', async () => {
     const [one, other] = [stackWith('one', { Mails: queue }), stackWith('other', { Letters: queue })];
     expect(await messagesOf(one, other)).toEqual([
       expect.stringMatching(/^Letters: http.*\/mails is taken by one\/Mails$/),
     ]);
     expect(await messagesOf(other)).toEqual([
-      expect.stringMatching(/^Letters: http.*\/mails is taken by what was there before$/),
+      expect.stringMatching(/^Letters: http.*\/mails is taken by a pre-existing resource$/),
     ]);
   });
 
-  test('whose machines would start from an image that nobody baked', async () => {
+  test('an Auto Scaling group whose image is not baked', async () => {
     const image = { ImageId: 'resolve:ssm:/imagebuilder/none', InstanceType: 't4g.small' };
     const launchTemplate = { LaunchTemplateId: { Ref: 'Template' }, Version: '1' };
     const stack = stackWith('unbaked', {
@@ -189,18 +189,18 @@ describe('a template is refused', () => {
     expect(await messagesOf(stack)).toEqual(['Machines: ParameterNotFound: Parameter /imagebuilder/none not found.']);
   });
 
-  test('with a property that the service does not know, and with a type that nobody can make', async () => {
+  test('an unknown property and an unsupported resource type', async () => {
     const stack = stackWith('misspelt', {
       Vpc: { Type: 'AWS::EC2::VPC', Properties: { CidrBlok: '10.1.0.0/16' } },
       Table: { Type: 'AWS::DynamoDB::Table' },
     });
     const messages = await messagesOf(stack);
     expect(messages[0]).toMatch(/^Vpc: ParamValidationError: .*Unknown parameter in input: "CidrBlok"/s);
-    expect(messages[1]).toBe('Table: type: got AWS::DynamoDB::Table, allowed: those of tools/trial/handlers');
+    expect(messages[1]).toBe('Table: type: got AWS::DynamoDB::Table, which has no handler in tools/trial/handlers');
   });
 });
 
-test('what was changed or taken away since the deploy is found', async () => {
+test('detects resources that were changed or deleted after the deployment', async () => {
   const { registry } = await deploy(
     [
       stackWith('changed', {

@@ -1,4 +1,4 @@
-/** Moto, a model of AWS's APIs, as a server of its own process: for tests of what calls AWS, and for a deploy on trial. */
+/** Runs moto, an AWS API emulator, as a child process for tests and trial deployments. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,18 +7,18 @@ import { join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
 import * as z from 'zod';
 
-// Why moto and not a stub of ours: a stub answers as its writer believes that AWS does, so a test against it holds our
-// belief to itself. Moto parses the SDK's real requests, keeps state between calls, refuses what AWS refuses, and is
-// held to AWS by many others. It is a model all the same: what it lacks is said where a test meets it.
+// A hand-written stub would only confirm our own assumptions about AWS. Moto parses real SDK requests, keeps state
+// between calls, rejects invalid requests, and is checked against AWS by many users. Its gaps are documented in the
+// tests that they affect.
 const MOTO_VERSION = '5.2.5';
 
-/** How long a first start may take, which installs moto from PyPI. For the time limit of the `beforeAll` that starts it. */
+/** Timeout of the first start, which installs moto from PyPI. Use it as the `beforeAll` timeout. */
 export const MOTO_START_MS_MAX = 300_000;
 
 const ACCOUNT_ID = '123456789012';
 const OUTPUT_CHARACTERS_MAX = 4_000;
 
-/** A setting of the AWS SDK that is empty is one that is not set. */
+/** Environment variables for the AWS SDK, which treats an empty value as unset. */
 interface MotoEnvironment extends Readonly<Record<string, string>> {
   readonly AWS_ENDPOINT_URL: string;
   readonly AWS_ACCESS_KEY_ID: string;
@@ -28,46 +28,49 @@ interface MotoEnvironment extends Readonly<Record<string, string>> {
   readonly AWS_EC2_METADATA_DISABLED: string;
 }
 
-/** A call of an API of AWS, by the names that botocore has for the service and its operation: `ec2`, `CreateVpc`. */
+/** An AWS API call, using botocore's service and operation names, such as `ec2` and `CreateVpc`. */
 export interface MotoCall {
   readonly service: string;
   readonly region: string;
   readonly operation: string;
   readonly parameters: object;
-  /** Parameters are held to the model of the service, and nothing is called: for what moto lacks. */
+  /** Only validates the parameters against the service model. Use it for operations that moto does not implement. */
   readonly checkOnly?: boolean;
-  /** The id of the hosted zone that the call makes. */
+  /** The ID to assign to the hosted zone that the call creates. */
   readonly zoneId?: string;
 }
 
-/** What AWS would answer with an error. The name is its code. */
+/** An AWS error response. `name` holds the error code. */
 export class MotoRefused extends Error {}
 
 export interface Moto {
   readonly url: string;
-  /** Calls any API, without a client of its own for each. @throws MotoRefused */
+  /**
+   * Calls any AWS API without a service-specific client.
+   * @throws MotoRefused
+   */
   call(call: MotoCall): Promise<unknown>;
-  /** What leads a process, or a client, of the AWS SDK here and nowhere else. The region is for the caller to name. */
+  /** Environment variables that point the AWS SDK at this server only. The caller sets the region. */
   readonly environment: MotoEnvironment;
   stop(): Promise<void>;
 }
 
 interface MotoOptions {
-  /** Twelve digits; what MOTO_ACCOUNT_ID says when not given, else 123456789012. */
+  /** The 12-digit account ID. Defaults to MOTO_ACCOUNT_ID, or else 123456789012. */
   readonly accountId?: string;
-  /** Whether AWS's own policies are there, which take moto a second. */
+  /** Whether to load the AWS managed policies, which takes about a second. */
   readonly managedPolicies?: boolean;
 }
 
-/** Installs moto unless it is there, for whoever starts it where no package can be fetched. */
+/** Installs moto if necessary, so that it can be started later without network access. */
 export async function fetchMoto(): Promise<void> {
   await (await startMoto()).stop();
 }
 
 /**
- * Starts moto on a free port of 127.0.0.1, with nothing in it but each region's default network.
- * It ends with this process, however this process ends: it reads its standard input, and stops when that closes.
- * @throws Error with what it printed, when python3 is missing or cannot make a virtual environment.
+ * Starts moto on a free port of 127.0.0.1. The account contains only each region's default VPC.
+ * Moto exits when its stdin closes, so it never outlives this process.
+ * @throws Error with moto's output if python3 is missing or cannot create a virtual environment.
  */
 export async function startMoto({ accountId, managedPolicies = false }: MotoOptions = {}): Promise<Moto> {
   const folder = join(process.cwd(), '.cache', `moto-${MOTO_VERSION}`);
@@ -101,7 +104,10 @@ export async function startMoto({ accountId, managedPolicies = false }: MotoOpti
   };
 }
 
-/** Moto calls itself as a client of AWS would, and a profile or an endpoint of whoever starts it would lead elsewhere. */
+/**
+ * Removes the user's AWS configuration. Moto calls itself through an AWS client, which a profile or endpoint setting
+ * would redirect.
+ */
 export function withoutAwsSettings(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const others = Object.entries(environment).filter(([name]) => !name.startsWith('AWS_'));
   return { ...Object.fromEntries(others), AWS_CONFIG_FILE: devNull, AWS_SHARED_CREDENTIALS_FILE: devNull };
@@ -113,7 +119,7 @@ const answerSchema = z.object({
   fault: z.object({ code: z.string(), message: z.string() }).optional(),
 });
 
-/** Any number of calls may wait at once; moto answers one after the other. */
+/** Returns the `call` function. Calls may be concurrent, but moto processes them sequentially. */
 function callerOf(child: ChildProcess, lines: Interface): Moto['call'] {
   const waiting = new Map<number, PromiseWithResolvers<unknown>>();
   let calls = 0;
@@ -125,10 +131,10 @@ function callerOf(child: ChildProcess, lines: Interface): Moto['call'] {
     else caller?.reject(Object.assign(new MotoRefused(fault.message), { name: fault.code }));
   });
   child.once('close', () => {
-    for (const caller of waiting.values()) caller.reject(new Error('moto ended before it answered'));
+    for (const caller of waiting.values()) caller.reject(new Error('moto exited before responding'));
   });
   return (call) => {
-    if (hasEnded(child)) return Promise.reject(new Error('moto has ended'));
+    if (hasEnded(child)) return Promise.reject(new Error('moto has exited'));
     const caller = Promise.withResolvers<unknown>();
     calls += 1;
     waiting.set(calls, caller);
@@ -145,7 +151,7 @@ async function portOf(child: ChildProcess, lines: Interface): Promise<number> {
   let printed = '';
   child.stderr?.on('data', (chunk: Buffer) => {
     printed = (printed + chunk).slice(-OUTPUT_CHARACTERS_MAX);
-    // What is written while the environment is made is its progress; a server that runs has nothing to say to a reader.
+    // Forward installation progress only.
     if (/^moto-.*: making/.test(String(chunk))) process.stderr.write(chunk);
   });
   const timer = setTimeout(() => child.kill('SIGKILL'), MOTO_START_MS_MAX);
@@ -162,5 +168,5 @@ async function portOf(child: ChildProcess, lines: Interface): Promise<number> {
 
 function startFault(printed: string): string {
   const remedy = 'it needs python3 >= 3.10 with venv (tools/install-test-packages.sh) and PyPI on its first start';
-  return `moto ${MOTO_VERSION} did not start: ${remedy}. It printed:\n${printed}`;
+  return `moto ${MOTO_VERSION} did not start: ${remedy}. Output:\n${printed}`;
 }

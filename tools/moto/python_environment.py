@@ -1,4 +1,4 @@
-"""Makes virtual environments of Python for tests, each once, and whole or not at all.
+"""Atomically creates a Python virtual environment for tests, unless it already exists.
 
 Usage: python3 python_environment.py FOLDER PACKAGE...
 """
@@ -10,13 +10,13 @@ import sys
 
 
 def make_environment(folder: str, packages: list[str]) -> str:
-    """Returns the environment's own python. Of any number of callers one makes it and the others wait for it."""
-    import fcntl  # the kernel lets the lock go when its holder dies, so that none is ever left behind
+    """Returns the environment's interpreter. One concurrent caller creates it while the others wait."""
+    import fcntl  # the kernel releases an flock when its holder dies, so locks never go stale
     import venv
 
     python = os.path.join(folder, "bin", "python")
     os.makedirs(os.path.dirname(folder), exist_ok=True)
-    # Only read: the lock may be root's, after a command that was run with sudo.
+    # Open read-only, because root may own the lock file after a run with sudo.
     with open(os.open(f"{folder}.lock", os.O_RDONLY | os.O_CREAT, 0o644)) as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if os.path.exists(python):
@@ -29,7 +29,7 @@ def make_environment(folder: str, packages: list[str]) -> str:
         pip = [os.path.join(making, "bin", "python"), "-m", "pip", "--disable-pip-version-check", "--no-input"]
         install = ["install", "--quiet", "--no-compile", *packages]
         subprocess.run(pip + install, check=True, stdin=subprocess.DEVNULL, stdout=sys.stderr)
-        os.rename(making, folder)  # the environment is there whole or not at all
+        os.rename(making, folder)  # atomic, so a partial environment is never visible
     return python
 
 

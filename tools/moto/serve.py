@@ -1,10 +1,11 @@
-"""Moto's server, until standard input ends. Prints one line, the port on 127.0.0.1, and then the answers to what it is asked.
+"""Runs the moto server until stdin closes. The first output line is its port on 127.0.0.1.
 
-Each line of standard input is a call of an API: {"id", "service", "region", "operation", "parameters"}. Its answer is a line, {"id", "answer"} or
-{"id", "fault": {"code", "message"}}. Botocore has a model of each service, so one way of asking serves all. Calls are answered inside of this process, and
-callers from outside find the same state.
-With "checkOnly", parameters are held to the service's model and nothing is called. With "zoneId", the hosted zone that is made has this id: templates name
-public zones by theirs.
+Each input line is an API call: {"id", "service", "region", "operation", "parameters"}. The response is one line,
+either {"id", "answer"} or {"id", "fault": {"code", "message"}}. Botocore's service models make this work for any
+service. These calls run in process and share their state with the HTTP server.
+
+"checkOnly" only validates the parameters against the service model. "zoneId" sets the ID of the hosted zone being
+created, because templates reference public zones by ID.
 """
 
 import json
@@ -38,26 +39,26 @@ from moto.utilities.id_generator import moto_id_manager
 import async_volumes
 
 
-def refuse(request: Any, **_: Any) -> AWSResponse:
-    """What moto leaves without an answer. Botocore, which takes the first answer, would look for AWS itself."""
+def not_implemented(request: Any, **_: Any) -> AWSResponse:
+    """Returns 501 for requests that moto does not handle. Botocore would otherwise send them to the real AWS."""
     return AWSResponse(request.url, HTTPStatus.NOT_IMPLEMENTED, HTTPHeaders(), MockRawResponse(b""))
 
 
 make_version = LaunchTemplate.create_version
 
 
-def make_whole_version(template: LaunchTemplate, data: dict[str, Any], description: str) -> LaunchTemplateVersion:
-    """Moto keeps the user data of a template's later versions as mere text, and then starts no machine from them."""
+def create_launchable_version(template: LaunchTemplate, data: dict[str, Any], description: str) -> LaunchTemplateVersion:
+    """Moto stores the user data of later template versions as a plain string, and then cannot launch from them."""
     if isinstance(data.get("UserData"), str):
         data = {**data, "UserData": Base64EncodedString(data["UserData"])}
     return make_version(template, data, description)
 
 
-LaunchTemplate.create_version = make_whole_version  # type: ignore[method-assign]
+LaunchTemplate.create_version = create_launchable_version  # type: ignore[method-assign]
 
 
 def template_of(state: InstanceState) -> dict[str, str] | None:
-    """Moto says of each machine that it has the default version of its group's template, whichever it started from."""
+    """Returns the version that an instance launched from. Moto reports the template's default version instead."""
     tags = {tag["key"]: tag["value"] for tag in state.instance.get_tags()}
     if "aws:ec2launchtemplate:id" not in tags:
         return None
@@ -71,7 +72,7 @@ list_versions = SecretsManagerBackend.list_secret_version_ids
 
 
 def list_dated_versions(backend: SecretsManagerBackend, secret_id: str) -> str:
-    """Moto says of each version of a secret that it was made just now."""
+    """Returns the real creation dates. Moto reports the current time for every secret version."""
     listed = json.loads(list_versions(backend, secret_id))
     for version in listed["Versions"]:
         version["CreatedDate"] = backend.secrets[secret_id].versions[version["VersionId"]]["createdate"]
@@ -96,28 +97,28 @@ CloudWatchResponse.put_metric_alarm = put_alarm_with_window  # type: ignore[meth
 
 @cache
 def session() -> botocore.session.Session:
-    mock_aws().start(reset=False)  # most who start moto only call it from outside, and need not wait for this
+    mock_aws().start(reset=False)  # started lazily, because most callers use only the HTTP server
     return botocore.session.Session()
 
 
 @cache
 def client_of(service: str, region: str) -> Any:
     client = session().create_client(service, region)
-    client.meta.events.register_last("before-send", refuse)  # after moto, which answers what it knows
+    client.meta.events.register_last("before-send", not_implemented)  # runs after moto's own handler
     return client
 
 
-def fitted(value: Any, shape: Shape) -> Any:
-    """A value as the service's model has it: CloudFormation writes some names in another case, and accepts numbers and truths as text."""
+def coerce(value: Any, shape: Shape) -> Any:
+    """Coerces a CloudFormation value to the service model, fixing the case of names and the types of scalars."""
     kind = shape.type_name
     if kind == "structure" and isinstance(value, dict):
         names = {name.lower(): name for name in shape.members}
         found = {names.get(name.lower(), name): one for name, one in value.items()}
-        return {name: fitted(one, shape.members[name]) if name in shape.members else one for name, one in found.items()}
+        return {name: coerce(one, shape.members[name]) if name in shape.members else one for name, one in found.items()}
     if kind == "map" and isinstance(value, dict):
-        return {name: fitted(one, shape.value) for name, one in value.items()}
+        return {name: coerce(one, shape.value) for name, one in value.items()}
     if kind == "list" and isinstance(value, list):
-        return [fitted(one, shape.member) for one in value]
+        return [coerce(one, shape.member) for one in value]
     if kind == "string" and isinstance(value, bool):
         return "true" if value else "false"
     if kind == "string" and isinstance(value, (int, float)):
@@ -129,15 +130,15 @@ def fitted(value: Any, shape: Shape) -> Any:
     return value
 
 
-def called(request: dict[str, Any]) -> Any:
+def call_api(request: dict[str, Any]) -> Any:
     client = client_of(request["service"], request["region"])
     name = xform_name(request["operation"])
     shape = client.meta.service_model.operation_model(request["operation"]).input_shape
-    parameters = fitted(request["parameters"], shape) if shape else {}
+    parameters = coerce(request["parameters"], shape) if shape else {}
     if request.get("checkOnly"):
-        faults = ParamValidator().validate(parameters, shape)
-        if faults.has_errors():
-            raise ValueError(faults.generate_report())
+        report = ParamValidator().validate(parameters, shape)
+        if report.has_errors():
+            raise ValueError(report.generate_report())
         return parameters
     if "zoneId" in request:
         zone = HostedZoneIdentifier(os.environ["MOTO_ACCOUNT_ID"], parameters["Name"].rstrip(".") + ".", None)
@@ -156,24 +157,24 @@ def as_text(value: Any) -> str:
 def answer(line: str) -> str:
     request = json.loads(line)
     try:
-        answered = {"answer": called(request)}
+        outcome = {"answer": call_api(request)}
     except ClientError as error:
-        answered = {"fault": {"code": error.response["Error"]["Code"], "message": error.response["Error"]["Message"]}}
-    except Exception as error:  # whoever asked waits for an answer, whatever moto does
-        answered = {"fault": {"code": type(error).__name__, "message": str(error)}}
-    return json.dumps({"id": request["id"], **answered}, default=as_text)
+        outcome = {"fault": {"code": error.response["Error"]["Code"], "message": error.response["Error"]["Message"]}}
+    except Exception as error:  # the caller needs a response even if moto crashes
+        outcome = {"fault": {"code": type(error).__name__, "message": str(error)}}
+    return json.dumps({"id": request["id"], **outcome}, default=as_text)
 
 
 async_volumes.install()
 
-# Moto gives elastic addresses of loopback, which lead nobody to another machine.
+# Moto allocates Elastic IPs from the loopback range, which is not routable.
 elastic_ip_addresses.random_ip = random_public_ip
 
-# Moto prints what it does not know, which is no answer to anybody.
+# Moto prints warnings to stdout, which would corrupt the response stream.
 wire, sys.stdout = sys.stdout, sys.stderr
 server = ThreadedMotoServer(ip_address="127.0.0.1", port=0, verbose=False)
 server.start()
 print(server.get_host_and_port()[1], file=wire, flush=True)
 for line in sys.stdin:
     print(answer(line), file=wire, flush=True)
-os._exit(0)  # the server's threads hold nothing worth a goodbye
+os._exit(0)  # the server threads need no cleanup

@@ -1,6 +1,6 @@
-"""Runs moto's server from a virtual environment of its own, made when absent, until standard input ends.
+"""Starts the moto server from a dedicated virtual environment, which is created on first use.
 
-Usage: python3 server.py FOLDER VERSION. What it reads and prints then, `serve.py` says.
+Usage: python3 server.py FOLDER VERSION. See `serve.py` for the protocol.
 """
 
 import os
@@ -8,7 +8,7 @@ import sys
 
 from python_environment import make_environment
 
-# What the services that tests ask for import: a third of `moto[server]`, which has every service's needs.
+# Only the dependencies of the services that we use, which are a third of `moto[server]`.
 NEEDED = ["flask", "flask-cors", "openapi-spec-validator", "PyYAML"]
 
 interpreter = make_environment(os.path.abspath(sys.argv[1]), [f"moto=={sys.argv[2]}", *NEEDED])

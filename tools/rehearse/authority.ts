@@ -1,19 +1,19 @@
-/** The rehearsal's own authority for certificates, in place of AWS's and of the public ones. Its key never leaves the room. */
+/** The rehearsal's CA, which replaces the AWS and public CAs. Its private key never leaves the sandbox. */
 
 import { createNodeCertificate, createAuthority as createSigner } from '../../app/operator/keys/ring-certificates.ts';
 import type { Authority } from './world.ts';
 
 type Issued = Awaited<ReturnType<Authority['issue']>>;
 
-/** Longer than a rehearsal that was kept by mistake. */
+/** Long enough to outlast a forgotten rehearsal. */
 const AUTHORITY_DAYS = 365;
 
 export async function createAuthority(): Promise<Authority> {
-  const signer = await createSigner('authority of the rehearsal', Date.now(), AUTHORITY_DAYS);
+  const signer = await createSigner('rehearsal CA', Date.now(), AUTHORITY_DAYS);
   const issued = new Map<string, Promise<Issued>>();
   const make = async (domainNames: readonly string[]): Promise<Issued> => {
     const [first, ...others] = domainNames;
-    if (first === undefined) throw new RangeError('a certificate is for at least one name, got none');
+    if (first === undefined) throw new RangeError('a certificate needs at least one domain name, got none');
     const leaf = await createNodeCertificate(signer, { domainNames: [first, ...others] }, Date.now());
     return { certificate: `${leaf.certificatePem}\n${signer.certificatePem}`, privateKey: leaf.privateKeyPem };
   };

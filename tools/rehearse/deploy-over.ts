@@ -1,4 +1,7 @@
-/** Deploys templates over those of a running rehearsal, from outside of its room: their images first, since packages come from the network. */
+/**
+ * Deploys new templates to a running rehearsal. Images are built first, outside the sandbox, because the build needs
+ * network access.
+ */
 
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
@@ -8,17 +11,20 @@ import type { Status } from './console/protocol.ts';
 import { prepareImages } from './images/images.ts';
 import { IMAGES } from './start.ts';
 
-/** Not `cdk.out`, which would be root's from then on. */
+/** Avoids `cdk.out`, which would end up owned by root. */
 const WORKING_TREE = '.cache/rehearsal/cdk.out';
 
 export interface DeployOptions {
-  /** A folder of templates. @default - those of the working tree, synthesized now */
+  /** A cloud assembly directory. @default - the working tree is synthesized */
   readonly assembly?: string;
-  /** @default - all regions, one after the other */
+  /** @default - all regions, sequentially */
   readonly region?: string;
 }
 
-/** Ends when every machine that changed was replaced. @throws Error with what went back to the templates before, and why */
+/**
+ * Resolves when all changed instances have been replaced.
+ * @throws Error that names the stack that rolled back, and the reason.
+ */
 export async function deployOver(
   { assembly: folder, region }: DeployOptions,
   say: (line: string) => void,
@@ -37,6 +43,6 @@ export async function deployOver(
 function synthesize(): string {
   const command = [...process.execArgv, resolve(import.meta.dirname, '../synth.ts'), '--output', WORKING_TREE];
   const { status } = spawnSync(process.execPath, command, { stdio: ['ignore', 'ignore', 'inherit'] });
-  if (status !== 0) throw new Error('the working tree has no templates: nothing was deployed');
+  if (status !== 0) throw new Error('synthesizing the working tree failed: nothing was deployed');
   return WORKING_TREE;
 }

@@ -1,4 +1,7 @@
-/** From an empty account to the first sign-up, in the order of `docs/aws.md`. In place of `cdk deploy` the rehearsal makes the stacks. */
+/**
+ * The steps that take an empty account to its first sign-up, in the order of `docs/aws.md`. The rehearsal emulates
+ * `cdk deploy`.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { internalName } from '../../lib/names.ts';
@@ -9,14 +12,14 @@ import { raiseRing, restoreSecrets } from './kept.ts';
 import type { Rehearsal } from './rehearsal.ts';
 import type { World } from './world.ts';
 
-/** Ring nodes that are raised at once, after the first: all that are left in two regions. */
+/** How many Cassandra nodes start concurrently after the first. Five covers all remaining nodes of two regions. */
 const AT_ONCE = '5';
 const WELL_MS_MAX = 180_000;
 const ANSWER_MS_MAX = 5000;
 const POLL_MS = 1000;
 
 export interface Step {
-  /** As an operator would type it. */
+  /** The command as an operator would type it. */
   readonly name: string;
   readonly run: (say: (line: string) => void) => Promise<unknown>;
 }
@@ -24,11 +27,11 @@ export interface Step {
 interface StartOptions {
   readonly environment: Environment;
   readonly wanted: readonly AssembledStack[];
-  /** The folder that they were read from. */
+  /** The cloud assembly directory that the stacks were read from. */
   readonly assembly: string;
-  /** Where volumes and secrets of an earlier rehearsal lie, if there was one. */
+  /** The directory with the volumes and secrets of a previous rehearsal, if any. */
   readonly folder: string;
-  /** The only region whose services run. */
+  /** If set, services run only in this region. */
   readonly only: string | undefined;
 }
 
@@ -53,7 +56,11 @@ export function firstStart(
   };
   if (secrets.length === 0) {
     const heartbeat = `https://${environment.accountsName}/__heartbeat__`;
-    return [doctor, deploy('*', wanted), { name: 'the machine answers', run: () => untilWell([heartbeat]) }];
+    return [
+      doctor,
+      deploy('*', wanted),
+      { name: 'wait for the instance to respond', run: () => untilWell([heartbeat]) },
+    ];
   }
   return [
     doctor,
@@ -69,7 +76,7 @@ export function firstStart(
     {
       name: `npx picl-idp logs init ${name}`,
       run: async (say) => {
-        // On AWS the deploy has waited for the domain.
+        // On AWS, the deploy itself waits for the OpenSearch domain.
         await searchStarted();
         await operator.picl(['logs', 'init', name], say);
       },
@@ -83,11 +90,11 @@ export function firstStart(
         await operator.picl(['cluster', 'init', name, '--contact', contact, '--at-once', AT_ONCE], say);
       },
     },
-    { name: 'services find the ring', run: () => untilWell(checkedUrls(world, only)) },
+    { name: 'wait for the services to connect to Cassandra', run: () => untilWell(checkedUrls(world, only)) },
   ];
 }
 
-/** What Route 53 asks. */
+/** Returns the URLs of the Route 53 health checks. */
 function checkedUrls({ registry }: World, only = ''): readonly string[] {
   return registry.ofType('AWS::Route53::HealthCheck').flatMap(({ declared }) => {
     const { FullyQualifiedDomainName: host, ResourcePath: path } = members(declared['HealthCheckConfig']);
@@ -99,7 +106,7 @@ async function untilWell(urls: readonly string[]): Promise<void> {
   const deadline = Date.now() + WELL_MS_MAX;
   for (const url of new Set(urls)) {
     while (!(await isWell(url))) {
-      if (Date.now() > deadline) throw new Error(`${url} does not answer with 200`);
+      if (Date.now() > deadline) throw new Error(`timed out waiting for ${url} to return 200`);
       await sleep(POLL_MS);
     }
   }

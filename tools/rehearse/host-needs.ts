@@ -1,11 +1,13 @@
-/** What a rehearsal needs of the machine that it runs on, said before anything is begun. */
+/** Checks that the host meets a rehearsal's requirements before anything starts. */
 
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, statfsSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { delimiter, join } from 'node:path';
 
-/** Debian's packages, each by a file or a program that it brings: whoever has that from elsewhere needs no package. */
+/**
+ * Required Debian packages, each with a file or program that it provides. The check accepts that file from any source.
+ */
 export const PACKAGES = {
   'debian-archive-keyring': '/usr/share/keyrings/debian-archive-keyring.gpg',
   haproxy: 'haproxy',
@@ -19,16 +21,19 @@ export const PACKAGES = {
   'util-linux': 'nsenter',
   xfsprogs: 'mkfs.xfs',
 } as const;
-/** Moto runs in a virtual environment, which Debian's own Python cannot make. As `tools/install-test-packages.sh` asks. */
+/**
+ * Moto needs a virtual environment, which Debian's base Python cannot create. `tools/install-test-packages.sh` has the
+ * same check.
+ */
 const VENV = 'python3-venv';
 const HAS_VENV = 'import sys, ensurepip, fcntl, venv; sys.exit(sys.version_info < (3, 10))';
 
 const GIB = 2 ** 30;
-/** A machine of 12 GiB says that it has a little less. */
+/** A host with 12 GiB reports slightly less. */
 const MEMORY_BYTES_MIN = 11.5 * GIB;
-/** Four images with what they begin with, and the volumes of six ring nodes. */
+/** Space for four images, their base layers, and the volumes of six Cassandra nodes. */
 const DISK_BYTES_MIN = 10 * GIB;
-/** Not every shell of root looks there. */
+/** These directories are not always on root's PATH. */
 const SYSTEM_FOLDERS = ['/usr/local/sbin', '/usr/sbin', '/sbin'];
 
 export interface Host {
@@ -39,12 +44,12 @@ export interface Host {
   readonly missingPackages: readonly string[];
 }
 
-/** Has this process, and all that it starts, find the programs that `readHost` finds. */
+/** Extends PATH so that this process and its children find the same programs as `readHost`. */
 export function addSystemFolders(): void {
   process.env['PATH'] = programFolders().join(delimiter);
 }
 
-/** @param folder an existing one, on the disk that the rehearsal writes to. */
+/** @param folder an existing directory on the disk that the rehearsal writes to. */
 export function readHost(folder: string): Host {
   const { bavail, bsize } = statfsSync(folder);
   return {
@@ -59,17 +64,17 @@ export function readHost(folder: string): Host {
   };
 }
 
-/** @returns a line for people for each thing that a machine lacks, with what helps; none when all is well. */
+/** @returns one message per unmet requirement, with its fix. */
 export function unmetNeeds({ platform, isRoot, memoryBytes, freeDiskBytes, missingPackages }: Host): readonly string[] {
-  // Nothing else would help.
-  if (platform !== 'linux') return [`a rehearsal runs on Linux alone, and this is ${platform}`];
+  // The other requirements are irrelevant on other platforms.
+  if (platform !== 'linux') return [`a rehearsal requires Linux, but this is ${platform}`];
   return [
-    ...(isRoot ? [] : ['a rehearsal makes machines and networks, as root alone may: sudo npm run rehearse']),
+    ...(isRoot ? [] : ['a rehearsal requires root to create containers and networks: sudo npm run rehearse']),
     ...(missingPackages.length === 0 ? [] : [`packages are missing: ${installLine(missingPackages)}`]),
-    ...(memoryBytes >= MEMORY_BYTES_MIN ? [] : [`12 GiB of memory are needed, and here are ${inGiB(memoryBytes)}`]),
+    ...(memoryBytes >= MEMORY_BYTES_MIN ? [] : [`12 GiB of memory are required, found ${inGiB(memoryBytes)}`]),
     ...(freeDiskBytes >= DISK_BYTES_MIN
       ? []
-      : [`10 GiB of free disk are needed, and here are ${inGiB(freeDiskBytes)}`]),
+      : [`10 GiB of free disk space are required, found ${inGiB(freeDiskBytes)}`]),
   ];
 }
 

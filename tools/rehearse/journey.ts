@@ -1,4 +1,7 @@
-/** A person's first minutes: an account, its mail, a session, a certificate, tokens. Runs in the room, where the public names lead to the rehearsal. */
+/**
+ * A new user's journey: sign up, verify the email, sign in, and get a certificate and Sync tokens. It runs in the
+ * sandbox, where the public DNS names resolve to the rehearsal.
+ */
 
 import { createHash, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,11 +20,11 @@ const TOKEN_PAUSE_MS = 3000;
 
 export interface Places {
   readonly accountsUrl: string;
-  /** With the path of Sync's tokens. */
+  /** Includes the path of the Sync token endpoint. */
   readonly tokensUrl: string;
-  /** Opens the way to the person's mails. */
+  /** Connects to the user's inbox and returns its URL. */
   readonly openInbox: () => Promise<string>;
-  /** Called before the first token of Sync, which needs a storage node. */
+  /** Called before the first Sync token request, which requires a storage node. */
   readonly addStorageNode: () => Promise<void>;
 }
 
@@ -30,14 +33,14 @@ export interface Credentials {
   readonly password: string;
 }
 
-/** Times a step, and tells of it. */
+/** Runs a step and reports its duration. */
 type Do = <Answer>(name: string, step: () => Promise<Answer>) => Promise<Answer>;
 
 /**
- * Signs somebody up, and gets them all that a Firefox needs to sync.
- * @param onStep is called with what was done, and the milliseconds that it took.
- * @returns what the person signs in with.
- * @throws what a client throws that is refused
+ * Signs up a user and obtains everything that Firefox needs to sync.
+ * @param onStep receives each step's name and duration in milliseconds.
+ * @returns the user's credentials.
+ * @throws the client's error if a request is rejected.
  */
 export async function signUpAndSync(
   { accountsUrl, tokensUrl, openInbox, addStorageNode }: Places,
@@ -49,18 +52,18 @@ export async function signUpAndSync(
     onStep(name, Math.round(performance.now() - begunAt));
     return answer;
   };
-  // Connections of their own: an earlier one may lead to a region that is lost by now.
+  // Use new connections, because a pooled one may lead to a region that is now down.
   const dispatcher = new Agent();
   const fetch = ((url: string, init?: object) =>
     fetchBy(url, { ...init, dispatcher })) as unknown as typeof globalThis.fetch;
   const client = createAccountsClient({ url: accountsUrl, retriesMax: 0, fetch });
   const email = `${randomBytes(6).toString('hex')}@example.org`;
   const credentials = { email, password: randomBytes(12).toString('base64url') };
-  const { uid } = await step('made an account', () => client.createAccount({ ...credentials, service: 'sync' }));
-  const { headers } = await step('got its mail', async () => lastMailOf(await openInbox(), email));
-  await step('opened the link of the mail', async () => {
+  const { uid } = await step('created an account', () => client.createAccount({ ...credentials, service: 'sync' }));
+  const { headers } = await step('received the verification email', async () => lastMailOf(await openInbox(), email));
+  await step('opened the verification link', async () => {
     const { status } = await fetch(headers['x-link'] ?? '');
-    if (status !== 200) throw new Error(`the link of the mail answers ${status}`);
+    if (status !== 200) throw new Error(`the verification link returned ${status}`);
     await client.verifyEmail({ uid, code: headers['x-verify-code'] ?? '' });
   });
   const session = await step('signed in', () => client.login({ ...credentials, keys: true }));
@@ -84,17 +87,17 @@ async function syncByCertificate(client: AccountsClient, { sessionToken, kB, tok
   const request = { publicKey: keyPair.publicKey, durationMs: HOUR_MS };
   const certificate = await step('got a certificate', () => client.signCertificate(sessionToken, request));
   const headers = await syncHeaders(keyPair, { certificate, kB, tokensUrl, lastsMs: MINUTE_MS });
-  await step('got a token of Sync for an assertion', () => askTokenServer(tokensUrl, headers, step));
+  await step('got a Sync token for an assertion', () => askTokenServer(tokensUrl, headers, step));
 }
 
-/** The headers by which somebody with a certificate asks for a token of Sync. */
+/** Returns the headers for requesting a Sync token with a BrowserID certificate. */
 export async function syncHeaders(
   keyPair: BrowserIdKeyPair,
   { certificate, kB, tokensUrl, lastsMs }: Pick<Way, 'kB' | 'tokensUrl'> & { certificate: string; lastsMs: number },
 ): Promise<Readonly<Record<string, string>>> {
   const claims = { certificate, audience: new URL(tokensUrl).origin, expiresAt: Date.now() + lastsMs };
   const assertion = await makeBackedAssertion(keyPair, claims);
-  // Which keys encrypt the data: other ones mean other data.
+  // The client state identifies the encryption key. Each key has separate Sync data.
   const clientState = createHash('sha256').update(kB, 'hex').digest('hex').slice(0, 32);
   return { authorization: `BrowserID ${assertion}`, 'x-client-state': clientState };
 }
@@ -105,17 +108,20 @@ async function syncByAccessToken(client: AccountsClient, { sessionToken, kB, tok
   const made = await client.scopedKeyData(sessionToken, asked);
   const { kid } = deriveSyncKey({ kB, keysChangedAt: made[SYNC_SCOPE]?.keyRotationTimestamp ?? 0 });
   const headers = { authorization: `Bearer ${accessToken}`, 'x-keyid': kid };
-  await step('got a token of Sync for an OAuth token', () => askTokenServer(tokensUrl, headers, step));
+  await step('got a Sync token for an OAuth token', () => askTokenServer(tokensUrl, headers, step));
 }
 
-/** A first token takes several decisions of all regions, which ring nodes that have just started, on few cores, may not make in time. */
+/**
+ * Retries on 503. A user's first token needs several global LWTs, which can time out on freshly started Cassandra nodes
+ * with few cores.
+ */
 async function askTokenServer(url: string, headers: Readonly<Record<string, string>>, step: Do): Promise<void> {
   for (let tries = 1; ; tries += 1) {
     const answer = await fetch(url, { headers });
     const body = await answer.text();
     if (answer.status === 200) return;
     if (answer.status !== 503 || tries === TOKEN_TRIES_MAX)
-      throw new Error(`no token of Sync: ${answer.status} ${body}`);
-    await step('was told to ask the token server again, and waited', () => sleep(TOKEN_PAUSE_MS));
+      throw new Error(`the Sync token request failed: ${answer.status} ${body}`);
+    await step('waited to retry after a 503 from the token server', () => sleep(TOKEN_PAUSE_MS));
   }
 }

@@ -1,4 +1,6 @@
-/** What a rehearsal keeps for the next one beside its volumes: the secrets, without which their data are closed. */
+/**
+ * Saves and restores secrets between rehearsals (`--keep`). The data on retained volumes cannot be read without them.
+ */
 
 import { existsSync } from 'node:fs';
 import { readFile, rename, writeFile } from 'node:fs/promises';
@@ -11,7 +13,10 @@ import type { World } from './world.ts';
 const valuesSchema = z.record(z.string(), z.string());
 const RING_ROLE = 'ring-node';
 
-/** Gives the declared secrets the values that they had. @returns whether there were any */
+/**
+ * Restores the saved values of the declared secrets.
+ * @returns whether a saved file was found.
+ */
 export async function restoreSecrets({ moto, registry }: World, folder: string): Promise<boolean> {
   const file = join(folder, 'secrets.json');
   if (!existsSync(file)) return false;
@@ -25,13 +30,13 @@ export async function restoreSecrets({ moto, registry }: World, folder: string):
   return true;
 }
 
-/** Called after each change of a secret: what a ring has been given must never be lost. */
+/** Saves all secrets. It is called after every change, so that a secret that Cassandra already uses is never lost. */
 export async function keepSecrets({ moto, registry }: World, folder: string): Promise<void> {
   const values: Record<string, string> = {};
   for (const { declared, physicalId, stack } of registry.ofType('AWS::SecretsManager::Secret')) {
     const call = { service: 'secretsmanager', region: stack.region, operation: 'GetSecretValue' };
     const answer = await moto.call({ ...call, parameters: { SecretId: physicalId } }).catch((error: unknown) => {
-      // It is declared, and has no value yet.
+      // The secret exists but has no value yet.
       if (error instanceof MotoRefused && error.name === 'ResourceNotFoundException') return undefined;
       throw error;
     });
@@ -42,7 +47,7 @@ export async function keepSecrets({ moto, registry }: World, folder: string): Pr
   await rename(`${file}.new`, file);
 }
 
-/** Starts the machines of a ring that has data already, all at once, as Auto Scaling does after an outage. */
+/** Starts all nodes of an already initialized Cassandra cluster at once, as Auto Scaling does after an outage. */
 export async function raiseRing({ moto, registry }: World): Promise<void> {
   const launches = new Map(registry.ofType('AWS::EC2::LaunchTemplate').map((one) => [one.physicalId, one]));
   for (const { declared, physicalId, stack } of registry.ofType('AWS::AutoScaling::AutoScalingGroup')) {

@@ -1,4 +1,6 @@
-/** Where operators' commands run in a rehearsal: outside of both regions, with credentials of the account, and sessions through machines. */
+/**
+ * Emulates an operator's workstation, which is outside the VPCs and has account credentials and SSM port forwarding.
+ */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,31 +12,35 @@ import { type Destination, leadThrough } from './session/near-end.ts';
 import type { Machines, World } from './world.ts';
 
 const COMMAND = join(import.meta.dirname, '../picl-idp.cjs');
-/** Has AWS's plugin for sessions, which the AWS command line and ours call. */
+/** Contains the fake Session Manager plugin, which the AWS CLI and `picl-idp` invoke. */
 const PLUGIN_FOLDER = join(import.meta.dirname, 'session');
-/** Of what a command printed, for the error that says that it failed. */
+/** The number of trailing output lines to include in an error. */
 const LINES_KEPT = 20;
 
-/** The far end of a session: an address that machines of a role reach. */
+/** A port forwarding destination, and the role of the instance to forward through. */
 interface FarEnd extends Destination {
   readonly role: string;
 }
 
 export interface OperatorPlace {
-  /** What leads the AWS SDK and other clients to the rehearsal, and has them trust it. */
+  /** Environment variables that make the AWS SDK and other clients use and trust the rehearsal. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Opens a session through a machine. It ends with the machine. @returns its near end, HOST:PORT; @throws Error when no such machine runs */
+  /**
+   * Forwards a local port through an instance, for as long as that instance runs.
+   * @returns the local HOST:PORT.
+   * @throws Error if no instance with the role is running.
+   */
   session(farEnd: FarEnd): Promise<string>;
   /**
    * Runs `picl-idp` as an operator would.
-   * @param region for commands that read secrets by their names. @default - none is set
-   * @throws Error with its last lines, unless it ends well
+   * @param region sets AWS_REGION, for commands that read secrets by name.
+   * @throws Error with the last lines of output if the command fails.
    */
   picl(parameters: readonly string[], onLine: (line: string) => void, region?: string): Promise<void>;
   close(): Promise<void>;
 }
 
-/** @param authorityFile certificates that programs of the room trust. */
+/** @param authorityFile the CA bundle that programs in the sandbox trust. */
 export function openOperatorPlace(
   { account }: Pick<World, 'account'>,
   { machines, authorityFile }: { readonly machines: Pick<Machines, 'running'>; readonly authorityFile: string },
@@ -54,7 +60,7 @@ export function openOperatorPlace(
     environment,
     session: async ({ role, ...destination }) => {
       const machine = machines.running.find((one) => one.role === role && one.pid !== undefined);
-      if (machine === undefined) throw new Error(`no ${role} runs, through which a session could lead`);
+      if (machine === undefined) throw new Error(`no ${role} instance is running to forward the session through`);
       const server = createServer().listen(0, '127.0.0.1');
       await once(server, 'listening');
       const { port: near } = server.address() as AddressInfo;
@@ -89,7 +95,7 @@ async function run(
     });
   }
   const code = await endOf(child);
-  if (code !== 0) throw new Error(`picl-idp ${parameters.join(' ')} ended with ${code}:\n${last.join('\n')}`);
+  if (code !== 0) throw new Error(`picl-idp ${parameters.join(' ')} exited with ${code}:\n${last.join('\n')}`);
 }
 
 async function endOf(child: ChildProcess): Promise<number> {

@@ -1,8 +1,11 @@
-/** The settings of whoever starts a command in a rehearsal's room, without those that belong to the world outside. */
+/** Filters the caller's environment variables for commands that run in the sandbox. */
 
 import { withoutAwsSettings } from '../moto/moto.ts';
 
-/** Takes away what would lead elsewhere of whoever started a command. Left empty, a setting is a fault to AWS's command line. */
+/**
+ * Removes AWS and proxy variables, which would send requests elsewhere. They are deleted because the AWS CLI rejects
+ * empty values.
+ */
 export function withoutOwnSettings(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const others = Object.entries(withoutAwsSettings(environment)).filter(
     ([name]) => !/^(https?|all)_proxy$/i.test(name),

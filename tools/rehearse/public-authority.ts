@@ -1,4 +1,6 @@
-/** Stands in for the public authority that gives certificates by ACME: Caddy can be one, and the image that asks for certificates brings it along. */
+/**
+ * Emulates a public ACME CA with Caddy's ACME server. The binary comes from the image that requests the certificates.
+ */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -9,16 +11,17 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { type Authority, INTERNET } from './world.ts';
 
-/** Where Caddy asks when nobody tells it: Let's Encrypt, and after a failure first its place for attempts. */
+/** Caddy's default CA is Let's Encrypt. After a failure, it tries the staging environment first. */
 export const PUBLIC_AUTHORITY_NAMES = ['acme-v02.api.letsencrypt.org', 'acme-staging-v02.api.letsencrypt.org'];
 
 const CADDY = 'usr/bin/caddy';
-/** In the room, which has a `/run` of its own. */
+/** The sandbox has a private `/run`. */
 const FOLDER = '/run/public-authority';
 
 /**
- * Starts it in the network of this process, if an image has Caddy. Names that it is asked to certify must lead to who asks, from the internet.
- * @param images root folders.
+ * Starts the CA in this process's network namespace, if an image contains Caddy. A requested name must resolve to the
+ * requester from the internet.
+ * @param images the root directories of the images.
  */
 export async function openPublicAuthority(
   authority: Authority,
@@ -50,7 +53,7 @@ export async function openPublicAuthority(
   };
 }
 
-/** The rehearsal's authority signs no further one, so that it stands in both places of Caddy's chain. */
+/** The rehearsal's CA cannot sign an intermediate, so it is both root and intermediate in Caddy's chain. */
 function configuration(): string {
   const pair = (name: string) => `${name} {
         cert ${FOLDER}/root.pem
@@ -76,9 +79,9 @@ ${PUBLIC_AUTHORITY_NAMES.map((name) => `https://${name}`).join(', ')} {
 `;
 }
 
-/** It also tells of each certificate, whatever it is told. */
+/** Forwards errors only. Caddy logs every issued certificate regardless of its log settings. */
 function tellFaults(lines: Readable): void {
   createInterface({ input: lines }).on('line', (line) => {
-    if (!/^\{"level":"(info|warn)"/.test(line)) process.stderr.write(`public authority: ${line}\n`);
+    if (!/^\{"level":"(info|warn)"/.test(line)) process.stderr.write(`ACME CA: ${line}\n`);
   });
 }

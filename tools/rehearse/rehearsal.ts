@@ -1,4 +1,4 @@
-/** Joins the parts of a rehearsal: a world without any stack, in which `first-start.ts` then deploys an environment. */
+/** Wires the emulated services into an empty AWS account. `first-start.ts` then deploys an environment into it. */
 
 import { explain } from '../../app/operator/explain.ts';
 import { type AssembledStack, placeOf } from '../../operator/assembly.ts';
@@ -25,11 +25,11 @@ import type { Balancers, Machines, Network, World } from './world.ts';
 export interface RehearsalOptions {
   readonly environment: Environment;
   readonly stacks: readonly AssembledStack[];
-  /** Root folders by the name of the parameter that launch templates resolve. Read for each machine: a deploy adds some. */
+  /** Image directories by SSM parameter name. The map is read at every launch, because a deploy adds entries. */
   readonly images: ReadonlyMap<string, string>;
-  /** Keeps volumes and secrets. */
+  /** The directory for volumes and secrets. */
   readonly folder: string;
-  /** The only region whose services run: of others there are the ring nodes alone. */
+  /** If set, services run only in this region. Other regions run only Cassandra nodes. */
   readonly only: string | undefined;
 }
 
@@ -47,7 +47,7 @@ export interface Rehearsal {
   close(): Promise<void>;
 }
 
-/** The world without a stack. Runs in a room of its own. */
+/** Starts the emulated account without any stacks. Must run inside a sandbox. */
 export async function openRehearsal({
   environment,
   stacks: wanted,
@@ -109,7 +109,9 @@ export async function openRehearsal({
   };
 }
 
-/** The search domain comes and goes with its stack. A deploy does not wait for it: log routers try until it answers. */
+/**
+ * Starts and stops OpenSearch with its stack. Deploys do not wait for it, because log routers retry until it responds.
+ */
 function followSearch(world: World, network: Network) {
   let domain: ReturnType<typeof openSearch> | undefined;
   const close = async () => {
@@ -130,12 +132,12 @@ function followSearch(world: World, network: Network) {
   };
 }
 
-/** The next change may mend it. */
+/** Only logs the error, because the next refresh may succeed. */
 function tell(error: unknown): void {
   process.stderr.write(`rehearsal: ${explain(error)}\n`);
 }
 
-/** One run at a time; whoever asks during one gets the next, which all of them share. */
+/** Prevents concurrent runs. All calls made during a run share one follow-up run. */
 function inTurns(run: () => Promise<void>): () => Promise<void> {
   let running = Promise.resolve();
   let next: Promise<void> | undefined;

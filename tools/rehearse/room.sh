@@ -1,7 +1,8 @@
 #!/bin/bash
-# Runs a command, as root, in a room of its own: processes, mounts, network and cgroups that nobody outside sees, without any way out. Whatever is
-# started in it ends with the command, and with whoever called this script, however they end.
-# Usage: room.sh FOLDER COMMAND...; FOLDER is seen at /run/rehearsal inside, so that sockets in it lead out.
+# Runs a command as root in a sandbox: private PID, mount, network and cgroup namespaces without external network
+# access. Everything in the sandbox is killed when the command or the caller exits, even after a crash.
+# Usage: room.sh FOLDER COMMAND...
+# FOLDER is mounted at /run/rehearsal, so that Unix sockets in it are reachable from the host.
 set -euo pipefail
 
 folder=$(realpath "$1")
@@ -9,10 +10,10 @@ shift
 
 cgroups=/sys/fs/cgroup
 [ ! -d $cgroups/unified ] || cgroups=$cgroups/unified
-# One room at a time: another's sweep would take a cgroup that nobody is in yet.
+# Serialize the setup, because a concurrent cleanup would remove our cgroup while it is still empty.
 exec 9>/run/lock/picl-idp-rehearsal
 flock 9
-# Processes leave their cgroups behind when they are killed, and only an empty one can be removed.
+# Remove the empty cgroups that killed sandboxes left behind.
 for left in "$cgroups"/rehearsal-*; do
   if [ -d "$left" ] && ! grep -qx 'populated 1' "$left/cgroup.events"; then find "$left" -depth -type d -exec rmdir {} \; || true; fi
 done
@@ -21,7 +22,7 @@ mkdir "$own"
 echo $$ >"$own/cgroup.procs"
 exec 9>&-
 
-# The script's own words reach the inner shell as parameters, never as text that it would read.
+# Arguments are passed to the inner shell as positional parameters, so they are never evaluated.
 # shellcheck disable=SC2016
 exec setpriv --pdeathsig KILL setsid \
   unshare --mount --net --pid --uts --ipc --cgroup --fork --kill-child --mount-proc --propagation private \
@@ -41,9 +42,11 @@ exec setpriv --pdeathsig KILL setsid \
     mount --move "$keep" /run/rehearsal
     rmdir "$keep"
     ip link set lo up
-    # Where the kernel shares processors by sessions, each unit of each machine has one, and all of AWS this one alone: metadata would come too late.
+    # With autogroup scheduling, this one session serves all AWS APIs and competes with every unit of every instance.
+    # Raise its priority so that metadata requests do not time out.
     [ ! -w /proc/self/autogroup ] || echo -10 >/proc/self/autogroup || true
-    # The shell stays the first process, since it reaps orphans. One that nobody reaps, as of an interrupted nsenter, keeps its machine from ever ending.
+    # The shell remains PID 1 to reap orphans. An unreaped process, such as one from an interrupted nsenter, would
+    # prevent its container from exiting.
     "$@" <&0 &
     command=$!
     trap "kill -TERM $command" INT TERM HUP

@@ -1,4 +1,7 @@
-/** `sign-up` of the console: somebody signs up at a region, by the public names, and gets what a Firefox needs to sync. Runs in the room. */
+/**
+ * The console's `sign-up` command. From inside the sandbox, it signs up a user through the public DNS names and obtains
+ * Sync tokens.
+ */
 
 import { internalName } from '../../lib/names.ts';
 import { HTTPS_PORT, INBOX_PORT } from '../../lib/ports.ts';
@@ -8,12 +11,12 @@ import { type Credentials, signUpAndSync } from './journey.ts';
 import type { OperatorPlace } from './operator-place.ts';
 import { INTERNET } from './world.ts';
 
-/** Nobody stores anything there: token servers only give its name. */
+/** A placeholder. Token servers return this URL, but nothing connects to it. */
 const STORAGE_NODE = 'https://storage.example.org';
 
 /**
- * @param onStep takes a line for each thing that was done.
- * @returns what the person signs in with
+ * @param onStep receives a progress line for each step.
+ * @returns the user's credentials.
  */
 export async function signUp(
   { environment, operator }: { readonly environment: Environment; readonly operator: OperatorPlace },
@@ -26,13 +29,13 @@ export async function signUp(
       environment.mail.via === 'ses'
         ? `http://${INTERNET.mailboxes}`
         : `http://${await operator.session({ role: 'mail-sink', host: 'localhost', port: INBOX_PORT })}`,
-    // One machine with everything on it has a storage service of its own, and knows it.
+    // A single-instance environment already has its own storage service registered.
     addStorageNode: async () => ('oneMachine' in environment.shape ? undefined : addStorageNode(environment, operator)),
   };
   return signUpAndSync(places, (step, milliseconds) => onStep(`${step} (${milliseconds} ms)`));
 }
 
-/** Without a storage node there is no token of Sync. */
+/** Registers a storage node, which the token server needs before it can issue Sync tokens. */
 async function addStorageNode(environment: Environment, operator: OperatorPlace): Promise<void> {
   const { name: region } = primaryRegion(environment);
   const dbwriter = internalName(environment, 'dbwriter');

@@ -1,4 +1,4 @@
-/** What happens to one stack of a rehearsal, step by step, as CloudFormation tells of it. */
+/** Creates, updates, rolls back and deletes one stack, recording CloudFormation's statuses and events. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 import type { Deployment, Fault } from '../trial/deploy.ts';
@@ -8,7 +8,7 @@ const STACK = 'AWS::CloudFormation::Stack';
 export const GONE = 'DELETE_COMPLETE';
 
 export interface Entry {
-  /** What stands, or what an update or a way back is about to make of it. */
+  /** The deployed template, which is also the target of a rollback. */
   assembled: AssembledStack;
   readonly name: string;
   readonly region: string;
@@ -21,23 +21,23 @@ export interface Entry {
   isCancelled: boolean;
 }
 
-/** Each of them waits for its end. */
+/** Each method resolves when the operation has finished. */
 export interface StackSteps {
-  /** @returns the new stack, and what the model of AWS refuses */
+  /** @returns the new stack and any resource errors from the emulator. */
   create(stack: AssembledStack): Promise<{ readonly entry: Entry; readonly faults: readonly Fault[] }>;
-  /** @throws Error when the stack went back to what it was, or could not */
+  /** @throws Error if the update was rolled back, or the rollback failed. */
   update(entry: Entry, stack: AssembledStack): Promise<void>;
   goBack(entry: Entry, reason: string): Promise<void>;
   remove(entry: Entry): Promise<void>;
 }
 
-/** @param onChange is called after each change, and waited for. */
+/** @param onChange awaited after each change. */
 export function createStackSteps(deployment: Deployment, onChange: () => Promise<void>): StackSteps {
   const remove = async (entry: Entry) => {
     const before = entry.status;
     const [used] = deployment.importsFrom(entry.assembled);
     if (used !== undefined) {
-      // CloudFormation takes the request, finds this out a little later, and leaves the stack as it was.
+      // CloudFormation accepts the request, then detects the import and leaves the stack unchanged.
       tell(entry, before, `Export ${used.name} cannot be deleted as it is in use by ${used.by.join(', ')}`);
       return;
     }
@@ -50,7 +50,7 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
       tell(entry, 'DELETE_FAILED', String(error));
     }
   };
-  /** @returns what the model of AWS refuses */
+  /** @returns the resource errors from the emulator. */
   const bring = async (entry: Entry, stack: AssembledStack) => {
     try {
       const faults = await deployment.deploy([stack]);
@@ -58,7 +58,7 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
       await onChange();
       return faults;
     } catch (error) {
-      // The stack would stay in progress for good.
+      // Rethrowing would leave the stack in progress forever.
       return [{ stack: stack.name, id: stack.name, type: STACK, message: String(error), waits: false }];
     }
   };
@@ -68,7 +68,7 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
     entry.outputs = deployment.outputsOf(stack);
     if (faults.length === 0) tell(entry, 'CREATE_COMPLETE');
     else tell(entry, 'CREATE_FAILED', faultsText(faults));
-    // Its machines boot at once.
+    // The stack's instances boot immediately.
     await onChange();
     return { entry, faults };
   };
@@ -95,7 +95,10 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
   return { create, update, goBack, remove };
 }
 
-/** Whether a stack takes no update: what stands of it is not what any template says. */
+/**
+ * Returns whether the stack cannot be updated, because an operation is in progress or a rollback or deletion has
+ * failed.
+ */
 export function isStuck({ status }: Entry): boolean {
   return /_IN_PROGRESS$|(ROLLBACK|DELETE)_FAILED$/.test(status);
 }

@@ -1,4 +1,4 @@
-/** The stacks of a rehearsal, as CloudFormation would tell of them: made, changed and deleted by the engine that tries deploys. */
+/** Manages a rehearsal's stacks with CloudFormation semantics, on top of the deployment engine in `tools/trial`. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { AssembledStack } from '../../operator/assembly.ts';
@@ -10,15 +10,15 @@ import { createStackSteps, type Entry, faultsText, GONE, isStuck } from './stack
 export interface RehearsedStacks extends Stacks {
   readonly stacks: readonly Entry[];
   /**
-   * Makes stacks, and brings those that are there to their templates. One that fails goes back to what it was, and ends the deploy.
-   * @throws Error that lists what the model of AWS refused, or which machines were not replaced
+   * Creates new stacks and updates existing ones. A failed update rolls back and aborts the deployment.
+   * @throws Error that lists the rejected resources or the failed instance refresh.
    */
   deploy(wanted: readonly AssembledStack[], say: (line: string) => void): Promise<void>;
-  /** Says something to whoever waits for a deploy. */
+  /** Sends a progress line to all callers that are waiting for a deployment. */
   say(line: string): void;
 }
 
-/** @param onChange is called after a stack was made, changed or deleted, and waited for: packets and names follow. */
+/** @param onChange awaited after a stack is created, updated or deleted, to update the network and DNS. */
 export function createStacks(deployment: Deployment, onChange: () => Promise<void>): RehearsedStacks {
   const steps = createStackSteps(deployment, onChange);
   const entries: Entry[] = [];
@@ -33,11 +33,11 @@ export function createStacks(deployment: Deployment, onChange: () => Promise<voi
         const created = await steps.create(stack);
         entries.push(created.entry);
         faults.push(...created.faults);
-        say(`made ${stack.name}`);
+        say(`created ${stack.name}`);
       } else if (entry.status === 'CREATE_FAILED' || isStuck(entry) || !isSame(entry.assembled, stack)) {
-        say(`changes ${stack.name}`);
+        say(`updating ${stack.name}`);
         await steps.update(entry, stack);
-        say(`changed ${stack.name}`);
+        say(`updated ${stack.name}`);
       } else say(`${stack.name} has no changes`);
     }
     return faults;
@@ -69,12 +69,12 @@ export function createStacks(deployment: Deployment, onChange: () => Promise<voi
     deploy: async (wanted, listener) => {
       listeners.add(listener);
       const faults = await deployAll(wanted).finally(() => listeners.delete(listener));
-      if (faults.length > 0) throw new Error(`the model of AWS refuses:\n${faultsText(faults)}`);
+      if (faults.length > 0) throw new Error(`the AWS emulator rejected these resources:\n${faultsText(faults)}`);
     },
   };
 }
 
-/** Of a stack whose template is the same nothing is asked, even where what it imports has changed. */
+/** A stack with an unchanged template and tags is skipped, even if its imported values have changed. */
 function isSame(one: AssembledStack, other: AssembledStack): boolean {
   return isDeepStrictEqual(one.template, other.template) && isDeepStrictEqual(one.tags, other.tags);
 }

@@ -1,4 +1,7 @@
-/** Starts a rehearsal from outside of its room: images first, since their packages come from the network. */
+/**
+ * Starts a rehearsal. It builds the images on the host, which needs network access, and then runs the supervisor in a
+ * sandbox.
+ */
 
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,12 +25,12 @@ export interface StartOptions extends TemplatesOptions {
 }
 
 const CACHE = resolve('.cache/rehearsal');
-/** Where root file systems are kept. */
+/** The image cache directory. */
 export const IMAGES = `${CACHE}/images`;
-/** Begins the name of a folder of volumes that nobody keeps; the id of the process that needs it follows. */
+/** The prefix of temporary volume directories. It is followed by the PID of the owning process. */
 const ONCE = 'once-';
 
-/** Ends when the rehearsal does. */
+/** Resolves when the rehearsal exits. */
 export async function start({ environment, only, keep, assembly, json }: StartOptions): Promise<void> {
   makeCache();
   const unmet = unmetNeeds(readHost(CACHE));
@@ -36,17 +39,17 @@ export async function start({ environment, only, keep, assembly, json }: StartOp
   const stacks = stacksOf(readAssembly(assembly), environment);
   const { name: primary } = primaryRegion(loadEnvironment(environment));
   if (only !== undefined && only !== primary)
-    throw new RangeError(`--only: got "${only}", allowed: ${primary}, which has the search and the mail sink`);
+    throw new RangeError(`--only: got "${only}", allowed: ${primary}, which hosts OpenSearch and the mail sink`);
   const say = (line: string) => console.log(json ? JSON.stringify({ line }) : line);
   const images = await prepareImages(stacks, { assembly, folder: IMAGES, onProgress: say });
   if (images.size === 0) {
-    throw new Error(`${environment} starts machines from images that were baked on AWS, so that none can boot here`);
+    throw new Error(`${environment} uses images that were baked on AWS, which cannot boot locally`);
   }
-  // What comes from the network comes before the room, which has none.
+  // Download these first, because the sandbox has no network access.
   await fetchOpenSearch();
   await fetchMoto();
   removeLeftBehind();
-  // On the disk, where volumes have room.
+  // Volumes are too large for a tmpfs, so they are stored on disk.
   const folder = keep ? join(CACHE, environment) : mkdtempSync(join(CACHE, `${ONCE}${process.pid}-`));
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const supervisor = [
@@ -58,21 +61,24 @@ export async function start({ environment, only, keep, assembly, json }: StartOp
   ];
   const room = openRoom(FOLDER, supervisor);
   if (room.pid !== undefined) writePid(room.pid);
-  // The process that holds the room ignores signals.
+  // The sandbox's wrapper process ignores signals, so forward them to the supervisor.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => pass(signal, room));
   const [code] = await once(room, 'close');
   if (!keep) rmSync(folder, { recursive: true, force: true });
   process.exitCode = Number(code ?? 1);
 }
 
-/** With sudo in somebody's checkout, the folder stays that person's: other commands keep things in it as well. */
+/**
+ * Creates the cache directory. Under sudo, `.cache` must still belong to the checkout's owner, because other commands
+ * write to it.
+ */
 function makeCache(): void {
   const made = mkdirSync(CACHE, { recursive: true });
   const { uid, gid } = statSync('.');
   if (made !== undefined && made !== CACHE) chownSync(made, uid, gid);
 }
 
-/** What rehearsals left behind that were killed. */
+/** Deletes the temporary directories of rehearsals that were killed. */
 function removeLeftBehind(): void {
   for (const left of readdirSync(CACHE)) {
     const [once, pid = ''] = left.split('-');
@@ -81,7 +87,7 @@ function removeLeftBehind(): void {
   }
 }
 
-/** To the first process in the room; while there is none yet, the room itself goes. */
+/** Forwards a signal to the sandbox's init process, or kills the sandbox if that process has not started yet. */
 function pass(signal: NodeJS.Signals, room: ChildProcess): void {
   try {
     process.kill(innerProcess(Number(room.pid)), signal);

@@ -1,4 +1,4 @@
-/** The first process of a rehearsal's room: brings the environment up, and does what the console asks. */
+/** The init process of a rehearsal's sandbox. It deploys the environment and serves console requests. */
 
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -20,17 +20,17 @@ const { values } = parseArgs({
   options: {
     environment: { type: 'string', default: 'loadtest' },
     assembly: { type: 'string', default: 'cdk.out' },
-    /** Root folders of the images, as JSON: by the parameter that launch templates resolve. */
+    /** A JSON object that maps SSM parameter names to image directories. */
     images: { type: 'string', default: '{}' },
-    /** Where volumes lie. */
+    /** The directory for volumes. */
     folder: { type: 'string', default: '' },
-    /** The only region whose services run. */
+    /** If set, services run only in this region. */
     only: { type: 'string' },
     json: { type: 'boolean', default: false },
   },
 });
 
-/** Seconds since the beginning. */
+/** Seconds since the process started. */
 const elapsed = () => Math.round(performance.now() / 1000);
 const say = (line: string) =>
   process.stdout.write(values.json ? `${JSON.stringify({ seconds: elapsed(), line })}\n` : `${clock()}  ${line}\n`);
@@ -89,7 +89,7 @@ try {
     say('ready');
   }
 } catch (error) {
-  // What runs stays, to be looked into.
+  // Leave everything running for debugging.
   say(`FAULT in ${step}: ${explain(error)}`);
 }
 clearInterval(counting);
@@ -105,6 +105,6 @@ function firstCommands(): readonly string[] {
     'In another terminal, as root:',
     ...regions.map((region) => `  npm run rehearse -- sign-up ${region}`),
     '  npm run rehearse -- --help',
-    'Ctrl-C here ends it.',
+    'Press Ctrl-C here to stop the rehearsal.',
   ];
 }

@@ -1,53 +1,59 @@
-/** What the parts of a rehearsal know of each other. Each part has a folder of its own here; `rehearsal.ts` joins them. */
+/**
+ * The interfaces and addresses that a rehearsal's components share. Each component has its own directory, and
+ * `rehearsal.ts` wires them together.
+ */
 
 import type { Moto } from '../moto/moto.ts';
 import type { ResourceRegistry } from '../trial/resource-registry.ts';
 
-/** A network interface of EC2, as a link of a network namespace. */
+/** An EC2 network interface, emulated as a Linux link in a network namespace. */
 export interface Link {
   readonly region: string;
   readonly subnetId: string;
-  /** For example 10.40.8.4. Each region has a range of its own, so an address tells whose it is. */
+  /** For example 10.40.8.4. Regions have disjoint CIDR blocks, so the address is globally unique. */
   readonly address: string;
   readonly macAddress: string;
   readonly securityGroupIds: readonly string[];
-  /** Whether the internet reaches it, at `publicAddressOf`, unless it has an elastic address. */
+  /** Whether it is reachable from the internet, at its Elastic IP or else at `publicAddressOf`. */
   readonly isPublic: boolean;
-  /** A public address that outlives the machine, once it is associated. */
+  /** The associated Elastic IP, if any. */
   readonly elasticAddress?: string | undefined;
 }
 
 /**
- * The packets of all regions: subnets, routes, security groups, ways out, and the link between regions, as the templates declare them.
- * A host is a network namespace of its name. The room's own namespace is the internet.
+ * The emulated VPCs: subnets, routes, security groups, NAT gateways and inter-region peering. Each host is a network
+ * namespace of the same name. The sandbox's own namespace acts as the internet.
  */
 export interface Network {
-  /** Makes a namespace with its links, `ens5`, `ens6`, ..., each with its address, and the default route of the first one. */
+  /** Creates a namespace with the interfaces `ens5`, `ens6` and so on. The default route uses the first one. */
   addHost(name: string, links: readonly Link[]): Promise<void>;
-  /** Plugs one more link into a namespace, with its MAC address and without an IP address, while machines run. @returns its name there. */
+  /**
+   * Attaches an interface to a running host, with a MAC address but no IP address.
+   * @returns its device name.
+   */
   addLink(name: string, link: Link): Promise<string>;
-  /** Gives the link with this MAC address an elastic address, which others lose, or takes it away. */
+  /** Moves an Elastic IP to the interface with this MAC address. Undefined disassociates it. */
   associate(macAddress: string, elasticAddress: string | undefined): Promise<void>;
-  /** Takes the namespace away, with whatever is sent to it. Peers get no answer, as from a dead machine. */
+  /** Deletes the namespace. Packets to the host are then dropped silently, as for a crashed instance. */
   removeHost(name: string): Promise<void>;
-  /** Reads subnets, routes, rules and endpoints anew, after stacks were made or deleted. */
+  /** Reloads subnets, routes, rules and endpoints after stacks have been created or deleted. */
   refresh(): Promise<void>;
-  /** Drops everything between the regions, of open connections, too. */
+  /** Drops all inter-region traffic, including on open connections. */
   cut(): Promise<void>;
   heal(): Promise<void>;
-  /** Milliseconds from one region to the other, one way. */
+  /** Sets the one-way latency between regions. */
   delay(milliseconds: number): Promise<void>;
-  /** Drops everything from and to a region, or the subnets of one zone, such as `us-east-1` and `us-east-1a`. */
+  /** Drops all traffic to and from a region or zone, such as `us-east-1` or `us-east-1a`. */
   lose(place: string): Promise<void>;
   bringBack(place: string): Promise<void>;
-  /** Whether a subnet is in a lost zone or region, where nobody can start a machine. */
+  /** Returns whether a subnet is in a failed zone or region, where instances cannot launch. */
   isLost(subnetId: string): boolean;
   close(): Promise<void>;
 }
 
-/** A machine of EC2 that runs, as a container. */
+/** A running EC2 instance, emulated as a container. */
 export interface Machine {
-  /** For people, and the name of its namespace: `webhead-1.us-east-1`, `ring-1`. */
+  /** The display name and network namespace name, such as `webhead-1.us-east-1` or `ring-1`. */
   readonly name: string;
   readonly instanceId: string;
   readonly region: string;
@@ -56,11 +62,11 @@ export interface Machine {
   /** The tag `picl-idp:role`. */
   readonly role: string;
   readonly links: readonly Link[];
-  /** As its launch template has it, decoded. */
+  /** The decoded user data of the launch template. */
   readonly userData: string;
   /** The name of its IAM role, from its instance profile. */
   readonly roleName: string;
-  /** Its first process, as the room numbers it; undefined while it does not run. */
+  /** The init PID in the sandbox's PID namespace, or undefined if the container is not running. */
   readonly pid: number | undefined;
 }
 
@@ -70,50 +76,53 @@ export interface Ended {
   readonly stderr: string;
 }
 
-/** Containers that follow what moto says of instances, volumes and interfaces. */
+/** The containers that mirror moto's instances, volumes and interfaces. */
 export interface Machines {
   readonly running: readonly Machine[];
-  /** Runs a shell command as root in a machine. @throws RangeError for a machine that does not run. */
+  /**
+   * Runs a shell command as root on an instance.
+   * @throws RangeError if the instance is not running.
+   */
   run(instanceId: string, command: string, secondsMax: number): Promise<Ended>;
-  /** Ends a machine as a failure of its hardware would. Auto Scaling sees it and starts another one. */
+  /** Kills an instance, like a hardware failure. Auto Scaling then replaces it. */
   kill(name: string): Promise<void>;
-  /** Shuts a machine down and leaves it so, or starts it again. */
+  /** Shuts down an instance and leaves it stopped until `start` is called. */
   stop(name: string): Promise<void>;
   start(name: string): Promise<void>;
-  /** Takes a snapshot of the volume of each ring node that runs, as AWS Backup does each night in prod. */
+  /** Snapshots the volume of each running Cassandra node, as AWS Backup does nightly in prod. */
   backUp(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** A target of a target group, with the balancer's own word on it. */
+/** The health of a target as its load balancer reports it. */
 export interface TargetHealth {
   readonly targetGroupArn: string;
   /** An instance id, or an address. */
   readonly targetId: string;
   readonly port: number;
-  /** `draining`: taken out, while requests that it has go on. */
+  /** `draining` means deregistered, with requests still in flight. */
   readonly state: 'initial' | 'healthy' | 'unhealthy' | 'draining';
 }
 
-/** One proxy for each load balancer, in a namespace of its own, with the balancer's addresses. */
+/** One proxy per load balancer, each in a network namespace with the load balancer's addresses. */
 export interface Balancers {
-  /** Makes proxies for balancers that are new, and follows listeners, rules and targets that changed. */
+  /** Starts proxies for new load balancers, and applies changes to listeners, rules and targets. */
   refresh(): Promise<void>;
   health(): readonly TargetHealth[];
   close(): Promise<void>;
 }
 
-/** Certificates of the rehearsal's own authority, which its machines trust and nobody else. */
+/** The rehearsal's CA, which is trusted only inside the sandbox. */
 export interface Authority {
   /** PEM. */
   readonly certificate: string;
-  /** PEM: for a server of the room that issues certificates in its name. */
+  /** PEM. The emulated ACME server signs with this key. */
   readonly privateKey: string;
-  /** The same certificate and key for the same names. PEM, the leaf first. */
+  /** Issues a PEM chain, leaf first. The result is cached per list of names. */
   issue(names: readonly string[]): Promise<{ readonly certificate: string; readonly privateKey: string }>;
 }
 
-/** What every part may ask. */
+/** The dependencies that all components share. */
 export interface World {
   readonly account: string;
   readonly moto: Moto;
@@ -121,25 +130,28 @@ export interface World {
   readonly authority: Authority;
 }
 
-/** Addresses in the room's own namespace, which is the internet. Product code refuses private and documentation ranges where it calls strangers' URLs. */
+/**
+ * Addresses in the emulated internet. They are from a public range because the product rejects private and
+ * documentation ranges in untrusted URLs.
+ */
 export const INTERNET = {
-  /** AWS's APIs, by HTTPS; interface endpoints lead here, too. */
+  /** The AWS APIs over HTTPS. Interface endpoints are also redirected here. */
   aws: '54.0.0.1',
-  /** The name server: what every network has at the third address of its range and at 169.254.169.253. */
+  /** The DNS server. VPCs reach it at their base address plus two, and at 169.254.169.253. */
   names: '54.0.0.2',
-  /** What machines reach at 169.254.169.254, port 80. */
+  /** The instance metadata service. Instances reach it at 169.254.169.254:80. */
   metadata: '54.0.0.3',
-  /** What machines reach at 169.254.169.123, port 123 of UDP. */
+  /** The NTP server. Instances reach it at 169.254.169.123, UDP port 123. */
   time: '54.0.0.4',
-  /** The public authority that gives certificates by ACME. */
+  /** The public ACME CA. */
   authority: '54.0.0.5',
-  /** The mailboxes of everybody to whom AWS sends a mail, by HTTP. */
+  /** The HTTP inbox for email sent through SES. */
   mailboxes: '54.0.0.6',
-  /** Whoever uses the service from outside. */
+  /** External clients. */
   client: '54.0.0.10',
 } as const;
 
-/** Where the internet reaches a link that is public. */
+/** Returns the internet-facing address of a public interface. */
 export function publicAddressOfLink({ address, elasticAddress }: Pick<Link, 'address' | 'elasticAddress'>): string {
   return elasticAddress ?? publicAddressOf(address);
 }

@@ -1,4 +1,4 @@
-/** Changes resources that are there already, where a deploy of another template has machines replaced. */
+/** Updates existing resources in place. It supports the changes that a rolling deployment needs. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Properties } from '../../operator/assembly.ts';
@@ -6,9 +6,12 @@ import { at, type Made, type Site } from './handlers/resource-handler.ts';
 import type { CreatedResource } from './resource-registry.ts';
 
 interface Change {
-  /** Properties that may differ. Every other one is refused by its name: what a change of it does to what runs is AWS's secret. */
+  /** The properties that may change. Other changes are rejected, because their effect on AWS is not emulated. */
   readonly allowed: readonly string[];
-  /** Tells moto. @returns the resource as others refer to it from now on. @default - only the registry knows, which the rehearsal's parts read */
+  /**
+   * Applies the change in moto and returns the new ID and attributes.
+   * @default - only the registry is updated, which the rehearsal reads
+   */
   readonly tell?: (site: Site, before: CreatedResource, declared: Properties) => Promise<Made>;
 }
 
@@ -21,7 +24,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
         LaunchTemplateData: declared['LaunchTemplateData'],
       });
       const version = String(at(answer, 'LaunchTemplateVersion.VersionNumber'));
-      // Moto writes the default version on each machine that a group starts, whichever version the group has.
+      // Moto tags new instances with the default version, regardless of the version that the group uses.
       await site.call('ec2:ModifyLaunchTemplate', { LaunchTemplateId: physicalId, DefaultVersion: version });
       return { physicalId, attributes: { ...attributes, LatestVersionNumber: version } };
     },
@@ -38,7 +41,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
     },
   },
   'AWS::IAM::Role': { allowed: ['Policies', 'ManagedPolicyArns', 'Description', 'AssumeRolePolicyDocument'] },
-  // The next image is put where it says.
+  // The change applies to the next image that is built.
   'AWS::ImageBuilder::DistributionConfiguration': { allowed: ['Distributions', 'Description'] },
   'AWS::ElasticLoadBalancingV2::LoadBalancer': { allowed: ['LoadBalancerAttributes'] },
   'AWS::ElasticLoadBalancingV2::Listener': { allowed: ['DefaultActions', 'Certificates', 'SslPolicy'] },
@@ -59,7 +62,9 @@ const CHANGES: Readonly<Record<string, Change>> = {
   },
 };
 
-/** Types that are made anew under a name that follows from their content, and then the one before is deleted. */
+/**
+ * Types that are updated by replacement: the new resource gets a content-derived name, and the old one is then deleted.
+ */
 export const REPLACED: readonly string[] = [
   'AWS::ImageBuilder::Component',
   'AWS::ImageBuilder::Image',
@@ -68,13 +73,16 @@ export const REPLACED: readonly string[] = [
   'AWS::EC2::SecurityGroupEgress',
 ];
 
-/** Brings a resource to properties that its template has now. @throws RangeError that names what cannot be changed here */
+/**
+ * Updates a resource to its newly declared properties.
+ * @throws RangeError that names the properties whose update is not supported.
+ */
 export async function changeResource(site: Site, before: CreatedResource, declared: Properties): Promise<Made> {
   const change = CHANGES[before.resource.Type];
   const differing = differingNames(before.declared, declared);
   const refused = differing.filter((name) => change?.allowed.includes(name) !== true);
   if (refused.length > 0)
-    throw new RangeError(`${refused.join(', ')}: differs from what is there, and cannot be changed here`);
+    throw new RangeError(`${refused.join(', ')}: changed, but the emulator does not support this update`);
   const { physicalId, attributes } = before;
   return change?.tell?.(site, before, declared) ?? { physicalId, attributes };
 }

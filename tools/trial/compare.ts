@@ -4,8 +4,8 @@ import type { Properties } from '../../operator/assembly.ts';
 import type { Difference } from './resource-registry.ts';
 
 /**
- * Differences of declared properties. Others that a resource has, such as defaults and ids, are none.
- * @param writeOnly names of properties, at whatever depth, that are compared only when they were returned.
+ * Returns the declared properties that differ. Undeclared properties, such as defaults and IDs, are ignored.
+ * @param writeOnly property names, at any depth, that are compared only if the API returns them.
  */
 export function differencesOf(
   declared: Properties,
@@ -37,7 +37,7 @@ function compare(
 ): readonly Difference[] {
   const [wanted, found] = [parsed(declared), parsed(actual)];
   if (Array.isArray(wanted)) {
-    // APIs answer lists in an order of their own. One item, alone, they may take without its list, as policies do.
+    // Ignore list order. APIs may also return a single item without its list, as in IAM policies.
     const others = Array.isArray(found) ? found : found === undefined || found === null ? [] : [found];
     const missing = wanted.filter((one) => !others.some((other) => compare(path, one, other, writeOnly).length === 0));
     return missing.length === 0 ? [] : [{ path, declared: missing, actual }];
@@ -48,7 +48,7 @@ function compare(
   return String(wanted) === String(found) ? [] : [{ path, declared, actual }];
 }
 
-/** Some services begin the names of members with a small letter, and templates never do. */
+/** Falls back to a case-insensitive lookup, because some APIs use camelCase where templates use PascalCase. */
 function memberOf(object: object, name: string): unknown {
   const key = Object.keys(object).find((one) => one === name) ?? Object.keys(object).find((one) => isAlike(one, name));
   return key === undefined ? undefined : (object as Record<string, unknown>)[key];
@@ -58,7 +58,7 @@ function isAlike(one: string, other: string): boolean {
   return one.toLowerCase() === other.toLowerCase();
 }
 
-/** Documents such as policies are text here and an object there. */
+/** Parses JSON strings, because documents such as policies can be either strings or objects. */
 function parsed(value: unknown): unknown {
   if (typeof value !== 'string' || !/^\s*[[{]/.test(value)) return value;
   try {

@@ -1,22 +1,25 @@
-/** ARNs that templates write out, in policies above all, of resources that do not exist: no API refuses them before their first use fails. */
+/**
+ * Finds literal ARNs, mostly in policies, that point to nonexistent resources. AWS accepts them at deployment, and they
+ * fail only on first use.
+ */
 
 import { members, type Properties } from '../../operator/assembly.ts';
 import type { CreatedResource, Difference, ResourceRegistry } from './resource-registry.ts';
 
 interface NamedType {
   readonly type: string;
-  /** The property that has the name. */
+  /** The property that holds the resource name. */
   readonly property: string;
-  /** Where the name is in the last part of an ARN. */
+  /** Captures the name from the resource part of an ARN. */
   readonly resource: RegExp;
 }
 
-/** By the service in an ARN. Others have ids that templates can only refer to, which is looked at when a resource is made. */
+/** Keyed by the ARN's service. Other types have generated IDs, and references to those are checked during creation. */
 const NAMED_TYPES: Readonly<Record<string, NamedType>> = {
   backup: { type: 'AWS::Backup::BackupVault', property: 'BackupVaultName', resource: /^backup-vault:(.+)$/ },
   es: { type: 'AWS::OpenSearchService::Domain', property: 'DomainName', resource: /^domain\/([^/]+)/ },
   logs: { type: 'AWS::Logs::LogGroup', property: 'LogGroupName', resource: /^log-group:([^:]+)/ },
-  // AWS ends the names of secrets with six characters of its own.
+  // AWS appends six random characters to a secret's name.
   secretsmanager: { type: 'AWS::SecretsManager::Secret', property: 'Name', resource: /^secret:(.+)-\?{6}$/ },
   sns: { type: 'AWS::SNS::Topic', property: 'TopicName', resource: /^([^:]+)$/ },
   sqs: { type: 'AWS::SQS::Queue', property: 'QueueName', resource: /^(.+)$/ },
@@ -25,7 +28,7 @@ const NAMED_TYPES: Readonly<Record<string, NamedType>> = {
 
 const ARN = /arn:aws:([a-z0-9-]+):([a-z0-9-]*):(\d{12}):([^"\s]+)/g;
 
-/** ARNs in a resource's properties that no resource has, each with its place. */
+/** Returns the dangling ARNs in a resource's properties, each with its property path. */
 export function danglingArns(
   { declared }: Pick<CreatedResource, 'declared'>,
   registry: ResourceRegistry,

@@ -1,4 +1,7 @@
-/** Makes the resources of stacks at moto, one by one, as a deploy would: in its order, each by the API of its own service. */
+/**
+ * The deployment engine. It creates each resource of a stack in moto through its service API, in CloudFormation's
+ * dependency order.
+ */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 import { type Moto, MotoRefused } from '../moto/moto.ts';
@@ -9,13 +12,13 @@ import { removeStack, removeWhatIsGone } from './removal.ts';
 import { createResourceRegistry, type ResourceRegistry } from './resource-registry.ts';
 import { scopeOf } from './scope.ts';
 
-/** A resource that was not made. */
+/** A resource that could not be created. */
 export interface Fault {
   readonly stack: string;
   readonly id: string;
   readonly type: string;
   readonly message: string;
-  /** Whether it only waits for another one, which has a fault of its own. */
+  /** True if the resource was skipped because a dependency failed. */
   readonly waits: boolean;
 }
 
@@ -26,25 +29,28 @@ export interface Deployed {
 
 type OnStack = (stack: AssembledStack) => Promise<void> | void;
 
-/** An account of moto in which stacks are made, some now and some later. */
+/** A moto account to which stacks can be deployed incrementally. */
 export interface Deployment {
   readonly registry: ResourceRegistry;
   /**
-   * Makes stacks, those that others need first. A fault stops only what needs the resource, so that one run finds all.
-   * @param onStack is called with each stack that is done, and waited for.
+   * Deploys stacks in dependency order. A failed resource blocks only its dependents, so one run reports all errors.
+   * @param onStack awaited after each stack.
    */
   deploy(stacks: readonly AssembledStack[], onStack?: OnStack): Promise<readonly Fault[]>;
-  /** Deletes a stack's resources. @throws Error that names the export which another stack still imports, or what moto refuses */
+  /**
+   * Deletes a stack's resources.
+   * @throws Error if another stack imports one of its exports, or if moto rejects a deletion.
+   */
   remove(stack: AssembledStack): Promise<void>;
-  /** Exports of a stack that others import, each with the names of those others. */
+  /** Returns a stack's exports that are in use, each with the names of the importing stacks. */
   importsFrom: Outputs['inUse'];
   outputsOf: Outputs['ofStack'];
   stackIdOf(stack: AssembledStack): string;
 }
 
 /**
- * @param moto with what an account has before a first deploy.
- * @param onChange is called with each resource that was changed in place, and waited for: a group may replace its machines.
+ * @param moto an account that `prepareAccount` has set up.
+ * @param onChange awaited after each in-place update, for example to run an instance refresh.
  */
 export function createDeployment(moto: Moto, onChange: Account['onChange'] = async () => undefined): Deployment {
   const account: Account = {
@@ -75,7 +81,7 @@ export function createDeployment(moto: Moto, onChange: Account['onChange'] = asy
   };
 }
 
-/** Deploys stacks as one, to an account of their own. */
+/** Deploys the stacks to a fresh account in one pass. */
 export async function deploy(stacks: readonly AssembledStack[], moto: Moto, onStack?: OnStack): Promise<Deployed> {
   const deployment = createDeployment(moto);
   return { registry: deployment.registry, faults: await deployment.deploy(stacks, onStack) };
@@ -87,18 +93,18 @@ async function deployStack(stack: AssembledStack, account: Account): Promise<rea
   const creations = new Map<string, Promise<Fault | undefined>>();
   for (const id of resourcesInOrder(template)) {
     const needed = neededBy(template, id).map((one) => creations.get(one));
-    // Resources that do not need each other are asked for at once, so that moto never waits.
+    // Independent resources are requested concurrently to keep moto busy.
     const made = Promise.all(needed).then((faults) => {
       const cause = faults.find((fault) => fault !== undefined);
       return faultOf({ stack, id, type: template.Resources[id]?.Type ?? '' }, () => {
-        if (cause !== undefined) throw new NotMade(`${stack.name}/${cause.id} was not made`);
+        if (cause !== undefined) throw new NotMade(`${stack.name}/${cause.id} was not created`);
         return makeOrChange(stack, id, scope, account);
       });
     });
     creations.set(id, made);
   }
   const faults = await Promise.all([...creations.values()]);
-  // A way back needs it, as long as something failed.
+  // After a failure, obsolete resources are kept for the rollback.
   if (faults.every((fault) => fault === undefined)) await removeWhatIsGone(stack, account);
   for (const id of Object.keys(template.Outputs ?? {})) {
     faults.push(await faultOf({ stack, id, type: 'output' }, () => account.outputs.add(stack, id, scope)));
@@ -115,7 +121,7 @@ async function faultOf(
     return undefined;
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    // What moto refuses has the code of the service as its name.
+    // The name of a moto error is the AWS error code.
     const message = error instanceof MotoRefused ? `${error.name}: ${error.message}` : error.message;
     return { stack: stack.name, id, type, message, waits: error instanceof NotMade };
   }

@@ -1,14 +1,20 @@
-/** Values that CloudFormation looks up at the last moment, since no template should hold them: `{{resolve:ssm:NAME}}`, `{{resolve:secretsmanager:NAME}}`. */
+/** Resolves CloudFormation dynamic references, such as `{{resolve:ssm:NAME}}` and `{{resolve:secretsmanager:NAME}}`. */
 
 import type { Properties, TemplateValue } from '../../operator/assembly.ts';
 import { type Ask, at } from './handlers/resource-handler.ts';
 
 const REFERENCE = /\{\{resolve:([a-z0-9-]+):([^}]+)\}\}/g;
-/** The id of a secret may be an ARN, which has colons itself; what follows it is a member of the secret, its stage and its version. */
+/**
+ * Matches a secret name or ARN (which contains colons), followed by the optional JSON key, version stage and version
+ * ID.
+ */
 const SECRET =
   /^(arn:aws:secretsmanager:[^:]+:\d+:secret:[^:]+|[^:]+)(?::SecretString(?::([^:]*))?(?::([^:]*))?(?::([^:]*))?)?$/;
 
-/** Looks up every dynamic reference in a value. @throws what the service answers, and a RangeError for one that nobody can read. */
+/**
+ * Resolves all dynamic references in a value.
+ * @throws the service's error, or a RangeError for an invalid reference.
+ */
 export async function lookUp(value: TemplateValue, ask: Ask): Promise<TemplateValue> {
   if (typeof value === 'string') return lookUpText(value, ask);
   if (typeof value !== 'object' || value === null) return value;
@@ -37,8 +43,7 @@ async function parameterValue(service: string, Name: string, ask: Ask): Promise<
 
 async function secretValue(place: string, ask: Ask): Promise<string> {
   const [, SecretId, member = '', stage = '', version = ''] = SECRET.exec(place) ?? [];
-  if (SecretId === undefined)
-    throw new RangeError(`dynamic reference: got ${place}, allowed: SECRET:SecretString:MEMBER`);
+  if (SecretId === undefined) throw new RangeError(`dynamic reference: got ${place}, allowed: SECRET:SecretString:KEY`);
   const { SecretString: text } = await ask('secretsmanager:GetSecretValue', {
     SecretId,
     ...(stage === '' ? {} : { VersionStage: stage }),
@@ -46,6 +51,6 @@ async function secretValue(place: string, ask: Ask): Promise<string> {
   });
   if (member === '') return String(text);
   const value = at(JSON.parse(String(text)), member);
-  if (value === undefined) throw new RangeError(`dynamic reference: the secret ${SecretId} has no member ${member}`);
+  if (value === undefined) throw new RangeError(`dynamic reference: the secret ${SecretId} has no key ${member}`);
   return String(value);
 }

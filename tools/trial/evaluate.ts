@@ -1,19 +1,19 @@
-/** Computes the values of a template as CloudFormation does when it makes a resource: from the resources that exist at that moment. */
+/** Evaluates CloudFormation intrinsic functions and conditions against the resources created so far. */
 
 import { items, members, type Properties, type TemplateValue } from '../../operator/assembly.ts';
 
-/** What the functions of a template ask. Each throws when the answer is not there, or not there yet. */
+/** The lookups that intrinsic functions need. Each throws if the value does not exist yet. */
 export interface Scope {
-  /** What `Ref` gives for a resource, a parameter or a pseudo parameter. */
+  /** Returns the `Ref` value of a resource, parameter or pseudo parameter. */
   ref(name: string): TemplateValue;
   attribute(id: string, name: string): TemplateValue;
   exported(name: string): TemplateValue;
   output(place: { stackName: string; region: string | undefined; outputName: string }): TemplateValue;
-  /** The expression of a condition. */
+  /** Returns the expression of a named condition. */
   condition(name: string): TemplateValue;
 }
 
-/** What `AWS::NoValue` becomes, and with it the member or the item in which it stands: nothing. */
+/** The result of `AWS::NoValue`. The enclosing property or list item is removed. */
 const NOTHING = Symbol('AWS::NoValue');
 type Evaluated = TemplateValue | typeof NOTHING;
 
@@ -51,13 +51,16 @@ const FUNCTIONS: Readonly<Record<string, (argument: TemplateValue, scope: Scope)
   },
 };
 
-/** A value of a template without its functions. @throws RangeError for a function or a reference that leads nowhere. */
+/**
+ * Resolves all intrinsic functions in a value.
+ * @throws RangeError for an unsupported function or an unresolved reference.
+ */
 export function evaluate(value: TemplateValue | undefined, scope: Scope): TemplateValue {
   const found = evaluated(value ?? null, scope);
   return found === NOTHING ? null : found;
 }
 
-/** Whether a condition holds. */
+/** Evaluates a condition expression. */
 export function holds(condition: TemplateValue, scope: Scope): boolean {
   const [[name, argument] = ['', null], ...others] = Object.entries(members(condition));
   const parts = items(argument);
@@ -79,7 +82,7 @@ function evaluated(value: TemplateValue, scope: Scope): Evaluated {
   }
   const entries = Object.entries(value as Properties);
   const [[name, argument] = ['', null]] = entries;
-  // A policy's `Condition` is a member like any other, and has a sister; a condition of the template stands in `Fn::If` alone.
+  // `Condition` is an ordinary key here, as in IAM policies. Template conditions are evaluated only through `Fn::If`.
   if (entries.length === 1 && (name === 'Ref' || name.startsWith('Fn::'))) {
     const compute = FUNCTIONS[name];
     if (compute === undefined) {
@@ -109,7 +112,7 @@ function textOf(value: TemplateValue | undefined, scope: Scope): string {
   return String(evaluate(value, scope));
 }
 
-/** The id of a resource and the name of its attribute, which may have dots itself. */
+/** Splits an `Fn::GetAtt` argument into the logical ID and the attribute name, which may contain dots. */
 export function attributeParts(argument: TemplateValue): readonly [string, string] {
   const [id = '', ...name] = Array.isArray(argument) ? argument.map(String) : String(argument).split('.');
   return [id, name.join('.')];

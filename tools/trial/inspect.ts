@@ -1,4 +1,4 @@
-/** Reads back what a deploy has made, and finds where it is not what the templates declare. */
+/** Reads deployed resources back from moto and reports how they differ from the templates. */
 
 import type { Moto } from '../moto/moto.ts';
 import { differencesOf } from './compare.ts';
@@ -23,7 +23,7 @@ export interface Inspected {
   readonly differences: readonly Difference[];
 }
 
-/** Compares each resource with its template, where moto has it, and looks whether what it names exists. */
+/** Compares each resource that moto supports with its template, and checks all resources for dangling ARNs. */
 export async function inspect(registry: ResourceRegistry, moto: Moto): Promise<readonly Inspected[]> {
   const regions = new Map<string, Ask>();
   return Promise.all(
@@ -45,7 +45,7 @@ async function inspectOne(resource: CreatedResource, ask: Ask): Promise<readonly
   try {
     return differencesOf(declared, await handler.read(ask, resource, declared), writeOnly);
   } catch (error) {
-    // A service that does not know what it has made answers with an error.
+    // Some services report a missing resource as an error.
     return [{ path: '', declared, actual: String(error) }];
   }
 }

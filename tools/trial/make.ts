@@ -1,4 +1,4 @@
-/** Makes one resource by the API of its service, from what its template declares and what is there already. */
+/** Creates or updates one resource through its service API. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { type AssembledStack, members, type Resource } from '../../operator/assembly.ts';
@@ -17,21 +17,21 @@ export interface Account {
   readonly moto: Moto;
   readonly registry: WritableRegistry;
   readonly outputs: Outputs;
-  /** Ids of stacks by their names. */
+  /** Stack IDs by stack name. */
   readonly stackIds: Map<string, string>;
-  /** What had a name before the deploy began, by type and region. */
+  /** Resource names that existed before the deployment, by region and type. */
   readonly taken: Map<string, Promise<readonly string[]>>;
   readonly onChange: (resource: CreatedResource) => Promise<void>;
 }
 
-/** Makes a resource, or brings the one that is there to its template. What the template leaves as it was stays untouched. */
+/** Creates a resource, or updates it to match its template. An unchanged resource is left alone. */
 export async function makeOrChange(stack: AssembledStack, id: string, scope: Scope, account: Account): Promise<void> {
   const { moto, registry } = account;
   const resource = stack.template.Resources[id];
   if (resource === undefined || !isWanted(resource, scope)) return;
   const handler = HANDLERS[resource.Type];
   if (handler === undefined) {
-    throw new RangeError(`type: got ${resource.Type}, allowed: those of tools/trial/handlers`);
+    throw new RangeError(`type: got ${resource.Type}, which has no handler in tools/trial/handlers`);
   }
   const declared = members(await lookUp(evaluate(resource.Properties ?? {}, scope), cachedReader(moto, stack.region)));
   const site = siteOf({ stack, id }, { moto, registry });
@@ -45,10 +45,10 @@ export async function makeOrChange(stack: AssembledStack, id: string, scope: Sco
   const made = await handler.make(site, declared);
   const other = handler.taken && registry.byPhysicalId(made.physicalId, stack.region);
   if (other !== undefined || before.includes(made.physicalId)) {
-    const holder = other === undefined ? 'what was there before' : `${other.stack.name}/${other.id}`;
+    const holder = other === undefined ? 'a pre-existing resource' : `${other.stack.name}/${other.id}`;
     throw new RangeError(`${made.physicalId} is taken by ${holder}`);
   }
-  // Its name is free again, for a way back to the template before.
+  // Free the old name, so that a rollback can recreate the resource.
   if (standing !== undefined) await removeResource(standing, account);
   registry.add({ stack, id, resource, ...made, declared, coverage: coverageOf(handler) });
 }
@@ -60,13 +60,13 @@ async function change(
   { registry, onChange }: Account,
 ): Promise<void> {
   const { Type: type } = standing.resource;
-  // Under its physical id, too, the registry keeps the first that has it.
+  // Remove first, because the registry keeps the first entry for a physical ID.
   const replace = (one: CreatedResource) => {
     registry.remove(standing);
     registry.add(one);
   };
   if (type !== wanted.resource.Type)
-    throw new RangeError(`type: got ${wanted.resource.Type}, allowed: ${type}, as it is there`);
+    throw new RangeError(`type: got ${wanted.resource.Type}, but the existing resource is ${type}`);
   if (isDeepStrictEqual(standing.declared, wanted.declared)) {
     replace({ ...standing, ...wanted });
     return;
@@ -81,7 +81,7 @@ function coverageOf({ read, modelled }: ResourceHandler): Coverage {
   return modelled ? 'modelled' : 'checked';
 }
 
-/** Names that are taken where AWS, and moto with it, would change what has them; CloudFormation refuses. */
+/** Lists existing names for types whose create API overwrites silently. CloudFormation rejects such collisions. */
 function takenNames(
   handler: ResourceHandler,
   type: string,

@@ -1,9 +1,9 @@
-/** The order of a deploy: stacks after those that they need, and within a stack each resource after those that it refers to. */
+/** Sorts stacks, and the resources within a stack, into dependency order. */
 
 import { type AssembledStack, members, type Template, type TemplateValue } from '../../operator/assembly.ts';
 import { attributeParts } from './evaluate.ts';
 
-/** Stacks as `cdk deploy` takes them. */
+/** Returns stacks in the order that `cdk deploy` uses. */
 export function stacksInOrder(stacks: readonly AssembledStack[]): readonly AssembledStack[] {
   const byName = new Map(stacks.map((stack) => [stack.name, stack]));
   return inOrder([...byName.keys()], (name) => byName.get(name)?.dependencies.filter((one) => byName.has(one)) ?? [])
@@ -11,19 +11,22 @@ export function stacksInOrder(stacks: readonly AssembledStack[]): readonly Assem
     .filter((stack) => stack !== undefined);
 }
 
-/** Ids of a template's resources. @throws RangeError for resources that need each other. */
+/**
+ * Returns a template's logical IDs in creation order.
+ * @throws RangeError for a circular dependency.
+ */
 export function resourcesInOrder(template: Template): readonly string[] {
   return inOrder(Object.keys(template.Resources), (id) => neededBy(template, id));
 }
 
-/** The resources of the same template that one refers to, or depends on. */
+/** Returns the resources in the same template that a resource references or lists in `DependsOn`. */
 export function neededBy({ Resources: resources }: Template, id: string): readonly string[] {
   const { Properties: properties = {}, DependsOn: dependsOn = [] } = resources[id] ?? {};
   const needed = new Set([dependsOn, ...referredIds(properties)].flat());
   return [...needed].filter((one) => one in resources);
 }
 
-/** Names that a value refers to, of resources, parameters and pseudo parameters. */
+/** Returns the resources, parameters and pseudo parameters that a value references. */
 function referredIds(value: TemplateValue): readonly string[] {
   if (typeof value !== 'object' || value === null) return [];
   if (Array.isArray(value)) return value.flatMap(referredIds);
@@ -41,7 +44,7 @@ function inOrder(names: readonly string[], needs: (name: string) => readonly str
   const ordered = new Set<string>();
   const visit = (name: string, path: readonly string[]): void => {
     if (ordered.has(name)) return;
-    if (path.includes(name)) throw new RangeError(`these need each other: ${[...path, name].join(' -> ')}`);
+    if (path.includes(name)) throw new RangeError(`circular dependency: ${[...path, name].join(' -> ')}`);
     for (const needed of needs(name)) visit(needed, [...path, name]);
     ordered.add(name);
   };

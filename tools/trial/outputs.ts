@@ -3,25 +3,28 @@
 import { type AssembledStack, members, type TemplateValue } from '../../operator/assembly.ts';
 import { evaluate, type Scope } from './evaluate.ts';
 
-/** Something is missing because another resource has a fault. */
+/** A value is unavailable because the resource that it depends on failed. */
 export class NotMade extends Error {
   override readonly name = 'NotMade';
 }
 
 export interface Outputs {
-  /** Computes an output of a stack that is done. @throws what its value throws, which those who read it are told as well. */
+  /**
+   * Evaluates and stores an output of a deployed stack.
+   * @throws the evaluation error, which later readers of the output also receive.
+   */
   add(stack: AssembledStack, name: string, scope: Scope): void;
   exported(to: AssembledStack, name: string): TemplateValue;
   output(to: AssembledStack, place: Parameters<Scope['output']>[0]): TemplateValue;
-  /** Exports of a stack that others import, each with the names of those others. */
+  /** Returns a stack's exports that are in use, each with the names of the importing stacks. */
   inUse(stack: AssembledStack): readonly { readonly name: string; readonly by: readonly string[] }[];
-  /** Outputs of a stack that is there, as text. */
+  /** Returns the outputs of a deployed stack as strings. */
   ofStack(stack: AssembledStack): readonly {
     readonly name: string;
     readonly value: string;
     readonly exportName?: string;
   }[];
-  /** Forgets those of a stack that is deleted, and what it imported. */
+  /** Removes a deleted stack's outputs, exports and imports. */
   remove(stack: AssembledStack): void;
 }
 
@@ -32,7 +35,7 @@ interface Exported {
   readonly region: string;
   readonly from: string;
   output: Output;
-  /** Names of stacks. */
+  /** Stack names. */
   readonly importers: Set<string>;
 }
 
@@ -65,7 +68,7 @@ export function createOutputs(): Outputs {
     output: (to, { stackName, region = to.region, outputName }) =>
       foundOutput(
         outputs.get(`${region} ${stackName} ${outputName}`),
-        `reads ${outputName} of ${stackName} in ${region}, which is not there yet`,
+        `reads ${outputName} of ${stackName} in ${region}, which does not exist yet`,
       ),
     ofStack: (stack) =>
       Object.keys(stack.template.Outputs ?? {}).flatMap((name) => {
@@ -98,6 +101,6 @@ function computed(value: TemplateValue, scope: Scope): Output {
 
 function foundOutput(output: Output | undefined, unless: string): TemplateValue {
   if (output === undefined) throw new RangeError(unless);
-  if ('missing' in output) throw new NotMade(`needs what was not made: ${output.missing.message}`);
+  if ('missing' in output) throw new NotMade(`depends on a resource that was not created: ${output.missing.message}`);
   return output.value;
 }

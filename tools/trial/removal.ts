@@ -1,4 +1,4 @@
-/** Deletes the resources of a stack, in the opposite order of their creation, as CloudFormation does. */
+/** Deletes a stack's resources in reverse creation order, as CloudFormation does. */
 
 import { type AssembledStack, items, members, type Properties } from '../../operator/assembly.ts';
 import type { Account } from './make.ts';
@@ -10,14 +10,14 @@ interface Removal {
   readonly parameters: (resource: CreatedResource) => object;
 }
 
-/** The call takes the physical id under one name. */
+/** Describes a delete operation that takes the physical ID in the parameter `name`. */
 function byId(operation: string, name: string, others: Properties = {}): Removal {
   return { operation, parameters: ({ physicalId }) => ({ [name]: physicalId, ...others }) };
 }
 
 /**
- * Types whose absence somebody notices: a machine that ends, a name that can be given again. Of the others only the registry knows, and what is
- * part of something else goes with it.
+ * The types whose deletion is observable, for example because instances terminate or a name becomes free. Other types
+ * are only removed from the registry, or are deleted with their parent.
  */
 const REMOVALS: Readonly<Record<string, Removal>> = {
   'AWS::AutoScaling::AutoScalingGroup': byId('autoscaling:DeleteAutoScalingGroup', 'AutoScalingGroupName', {
@@ -40,7 +40,10 @@ const REMOVALS: Readonly<Record<string, Removal>> = {
   'AWS::SecretsManager::Secret': byId('secretsmanager:DeleteSecret', 'SecretId', { ForceDeleteWithoutRecovery: true }),
 };
 
-/** @throws Error that names the export which another stack still imports; MotoRefused when something still uses a resource */
+/**
+ * @throws Error if another stack imports one of the stack's exports.
+ * @throws MotoRefused if a resource is still in use.
+ */
 export async function removeStack(stack: AssembledStack, account: Account): Promise<void> {
   const [used] = account.outputs.inUse(stack);
   if (used !== undefined)
@@ -53,7 +56,7 @@ export async function removeStack(stack: AssembledStack, account: Account): Prom
   account.stackIds.delete(stack.name);
 }
 
-/** After a deploy of another template: what only the one before had. */
+/** After an update, deletes the resources that the new template no longer declares. */
 export async function removeWhatIsGone({ name, template }: AssembledStack, account: Account): Promise<void> {
   const gone = account.registry.resources.filter(({ stack, id }) => stack.name === name && !(id in template.Resources));
   for (const resource of [...gone].reverse()) await removeResource(resource, account);
@@ -68,7 +71,7 @@ export async function removeResource(resource: CreatedResource, { moto, registry
   };
   const replicas = items(resource.declared['ReplicaRegions']).map((one) => String(members(one)['Region']));
   if (replicas.length > 0) {
-    // A secret that has copies cannot be deleted; CloudFormation takes them away first.
+    // A secret with replicas cannot be deleted, so CloudFormation removes the replicas first.
     const copies = { SecretId: resource.physicalId, RemoveReplicaRegions: replicas };
     await call('secretsmanager:RemoveRegionsFromReplication', copies);
   }

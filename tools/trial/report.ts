@@ -1,4 +1,4 @@
-/** Says what a deploy on trial has made, stack by stack, and everything that is wrong with it. */
+/** Formats the result of a trial deployment: resource counts, errors and differences per stack. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 import type { Deployed, Fault } from './deploy.ts';
@@ -33,7 +33,7 @@ export function reportLines(trial: Trial): readonly string[] {
   ];
 }
 
-/** For programs. */
+/** Returns the `--json` report. */
 export function reportJson(trial: Trial): object {
   return {
     resources: trial.inspected.map(({ resource, differences }) => ({
@@ -52,19 +52,19 @@ function countsOf({ inspected, faults }: Trial, stack?: string): string {
   const own = inspected.filter(({ resource }) => stack === undefined || resource.stack.name === stack);
   const missing = faults.filter((fault) => stack === undefined || fault.stack === stack);
   const counts: readonly (readonly [number, string])[] = [
-    [own.filter(({ resource }) => resource.coverage === 'made').length, 'made'],
+    [own.filter(({ resource }) => resource.coverage === 'made').length, 'created'],
     [own.filter(({ resource }) => resource.coverage === 'modelled').length, 'modelled'],
     [own.filter(({ resource }) => resource.coverage === 'checked').length, 'only checked'],
-    [own.filter(({ differences }) => differences.length > 0).length, 'unlike their template'],
-    [missing.filter(({ waits }) => !waits).length, 'at fault'],
-    [missing.filter(({ waits }) => waits).length, 'waiting for those'],
+    [own.filter(({ differences }) => differences.length > 0).length, 'differing from the template'],
+    [missing.filter(({ waits }) => !waits).length, 'failed'],
+    [missing.filter(({ waits }) => waits).length, 'skipped'],
   ];
   const counted = counts.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
   return counted.length === 0 ? 'nothing' : counted.join(', ');
 }
 
 function faultLine({ id, type, message }: Fault): string {
-  return `  FAULT    ${id} (${type}): ${message}`;
+  return `  FAILED   ${id} (${type}): ${message}`;
 }
 
 function differenceLines({ resource, differences }: Inspected): readonly string[] {
@@ -74,7 +74,10 @@ function differenceLines({ resource, differences }: Inspected): readonly string[
   });
 }
 
-/** What nobody should take for tried: moto lacks these, and the model of a service knows no more than the shape of its calls. */
+/**
+ * Lists the types that moto lacks, so that they are not mistaken for fully tested. A service model validates only the
+ * shape of a call.
+ */
 function lackingLines({ registry }: Trial, coverage: Coverage): readonly string[] {
   const own = registry.resources.filter((one) => one.coverage === coverage);
   const types = [...Map.groupBy(own, ({ resource }) => resource.Type)].map(([type, { length }]) => `${length} ${type}`);

@@ -3,35 +3,35 @@
 import type { Properties, StackResource } from '../../operator/assembly.ts';
 
 /**
- * How far a resource was tried.
- * `made`: moto has it, and it can be read back.
- * `modelled`: moto lacks it. Only this registry has it, with the effect that other resources need.
- * `checked`: moto lacks it as well, and no resource needs it. Its parameters fit the service's own model, and what it names exists.
+ * How thoroughly a resource was tested.
+ * `made`: created in moto, and can be read back.
+ * `modelled`: unsupported by moto, but the effects that other resources need are emulated.
+ * `checked`: unsupported by moto and not needed by other resources. Only its parameters and references are validated.
  */
 export type Coverage = 'made' | 'modelled' | 'checked';
 
 export interface Difference {
-  /** Where in the resource's properties, for example `Tags.0.Value`. */
+  /** The property path, for example `Tags.0.Value`. */
   readonly path: string;
   readonly declared: unknown;
-  /** Undefined for what does not exist. */
+  /** Undefined if the property or resource does not exist. */
   readonly actual: unknown;
 }
 
 export interface CreatedResource extends StackResource {
   readonly coverage: Coverage;
-  /** What `Ref` gives: an id, a name, an address or an ARN, as the type has it. */
+  /** The `Ref` value: an ID, name, address or ARN, depending on the type. */
   readonly physicalId: string;
-  /** What `Fn::GetAtt` gives. */
+  /** The `Fn::GetAtt` values. */
   readonly attributes: Properties;
-  /** Its properties, with everything filled in that the template refers to. */
+  /** The declared properties, with all references resolved. */
   readonly declared: Properties;
 }
 
 export interface ResourceRegistry {
   readonly resources: readonly CreatedResource[];
   byLogicalId(stackName: string, id: string): CreatedResource | undefined;
-  /** Takes an ARN as well. */
+  /** Also accepts an ARN. */
   byPhysicalId(physicalId: string, region: string): CreatedResource | undefined;
   ofType(type: string): readonly CreatedResource[];
 }
@@ -58,7 +58,7 @@ export function createResourceRegistry(): WritableRegistry {
       const before = byLogicalId.get(`${one.stack.name}/${one.id}`);
       if (before !== undefined) forget(before);
       byLogicalId.set(`${one.stack.name}/${one.id}`, one);
-      // A role and its group may have one name: the first keeps it, and every one has its ARN.
+      // Resources of different types can share a name. The first one keeps the key, and each can still be found by ARN.
       for (const key of physicalKeys(one)) if (!byPhysicalId.has(key)) byPhysicalId.set(key, one);
     },
     remove: (one) => {

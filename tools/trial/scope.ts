@@ -1,4 +1,4 @@
-/** What the functions of a template find in the world while its stack is made. */
+/** Builds the scope in which a stack's intrinsic functions look up resources, parameters, exports and conditions. */
 
 import { randomUUID } from 'node:crypto';
 import type { AssembledStack, Properties, TemplateValue } from '../../operator/assembly.ts';
@@ -13,7 +13,7 @@ interface World {
   readonly moto: Moto;
   readonly registry: ResourceRegistry;
   readonly outputs: Outputs;
-  /** Ids of stacks by their names: each has one for as long as it is there. */
+  /** Stack IDs by stack name. An ID is stable until the stack is deleted. */
   readonly stackIds: Map<string, string>;
 }
 
@@ -36,7 +36,7 @@ export async function scopeOf(stack: AssembledStack, { moto, registry, outputs, 
     const { Condition: condition } = template.Resources[id] ?? {};
     if (condition !== undefined)
       throw new RangeError(`refers to ${id}, which exists only on the condition ${condition}`);
-    if (id in template.Resources) throw new NotMade(`${name}/${id} was not made`);
+    if (id in template.Resources) throw new NotMade(`${name}/${id} was not created`);
     throw new RangeError(`refers to ${id}, which the template does not have`);
   };
   return {
@@ -58,7 +58,10 @@ export async function scopeOf(stack: AssembledStack, { moto, registry, outputs, 
   };
 }
 
-/** Defaults of parameters, since nobody gives any other value. Some are names of parameters in Systems Manager. */
+/**
+ * Resolves each parameter to its default, since no overrides are passed. SSM-typed parameters are read from Parameter
+ * Store.
+ */
 async function parametersOf({ template }: AssembledStack, ask: Ask): Promise<Properties> {
   const values: Record<string, TemplateValue> = {};
   for (const [name, { Type: type, Default: value }] of Object.entries(template.Parameters ?? {})) {

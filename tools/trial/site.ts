@@ -1,4 +1,4 @@
-/** How resource handlers call moto, from the stack and the region of a resource. */
+/** Creates the context through which resource handlers call moto for a given stack and region. */
 
 import { createHash } from 'node:crypto';
 import { type AssembledStack, members } from '../../operator/assembly.ts';
@@ -6,7 +6,7 @@ import type { Moto } from '../moto/moto.ts';
 import type { Ask, Site } from './handlers/resource-handler.ts';
 import type { ResourceRegistry } from './resource-registry.ts';
 
-/** CloudFormation ends the names that it makes with as many letters. */
+/** The length of the suffix that CloudFormation appends to generated names. */
 const SUFFIX_CHARACTERS = 12;
 
 export function siteOf(
@@ -31,7 +31,7 @@ export function siteOf(
         .digest('hex')
         .slice(0, SUFFIX_CHARACTERS)
         .toUpperCase();
-      // Of a name that is too long, CloudFormation keeps the beginnings of both parts.
+      // CloudFormation shortens a long name by truncating both the stack name and the logical ID.
       const room = charactersMax - SUFFIX_CHARACTERS - 2;
       const ofStack = name.slice(0, Math.max(Math.floor(room / 2), room - id.length)).replace(/-$/, '');
       return `${ofStack}-${id.slice(0, room - ofStack.length)}-${suffix}`;
@@ -39,7 +39,7 @@ export function siteOf(
   };
 }
 
-/** Calls that read, each made once and its answer kept: so only for as long as nothing is created. */
+/** Returns a reader that caches every response. It is valid only until the next write. */
 export function cachedReader(moto: Moto, region: string): Ask {
   const answers = new Map<string, ReturnType<Ask>>();
   return (operation, parameters = {}) => {

@@ -1,4 +1,4 @@
-/** A deploy on trial from beginning to end: an account, its resources, and a comparison with the templates. */
+/** Runs a trial deployment: prepares the account, creates the resources and compares them with the templates. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 import { BAKE_COMMAND, NOT_BAKED_RULE } from '../../regions/baked-images.ts';
@@ -8,7 +8,7 @@ import { inspect } from './inspect.ts';
 import { stacksInOrder } from './order.ts';
 import type { Trial } from './report.ts';
 
-/** Newer than whatever a template asks for. */
+/** Newer than any template requires. */
 const BOOTSTRAP_VERSION = '30';
 
 export interface PublicZone {
@@ -17,8 +17,8 @@ export interface PublicZone {
 }
 
 /**
- * @param moto in the stacks' account, with nothing in it.
- * @param zones public zones that the stacks name by their ids.
+ * @param moto an empty emulator for the stacks' account.
+ * @param zones the public hosted zones that the stacks reference by ID.
  */
 export async function tryDeploy(
   moto: Moto,
@@ -37,7 +37,7 @@ export async function tryDeploy(
   return { ...deployed, stacks: stacksInOrder(stacks), inspected: await inspect(deployed.registry, moto) };
 }
 
-/** Adds what an account has before its first deploy: what `npx cdk bootstrap` leaves there, and the public zones. */
+/** Creates the prerequisites of a first deployment: the CDK bootstrap version parameter and the public hosted zones. */
 export async function prepareAccount(
   moto: Moto,
   stacks: readonly AssembledStack[],

@@ -1,6 +1,7 @@
-"""Listens at ports of TCP in many network namespaces. Tells each caller its address, in a line, and repeats what it says then.
+"""A TCP echo server for many network namespaces. It first sends each client its source address.
 
-Its parameter is JSON: {"ring-1": [7000, 9042], ...}; a name that is empty is the namespace of this process. It says `ready`, and ends with its input.
+The argument is JSON: {"ring-1": [7000, 9042], ...}. An empty name means the current namespace. The server prints
+`ready`, and exits when stdin closes.
 """
 
 import asyncio
@@ -21,7 +22,7 @@ def enter(path):
     os.close(descriptor)
 
 
-async def answer(reader, writer):
+async def echo(reader, writer):
     try:
         writer.write(writer.get_extra_info("peername")[0].encode() + b"\n")
         while line := await reader.readline():
@@ -37,7 +38,7 @@ async def main():
             enter(f"/run/netns/{namespace}")
         for port in ports:
             listener = socket.create_server(("0.0.0.0", port), backlog=1000)
-            await asyncio.start_server(answer, sock=listener)
+            await asyncio.start_server(echo, sock=listener)
     print("ready", flush=True)
     await asyncio.to_thread(sys.stdin.read)
     os._exit(0)

@@ -1,4 +1,4 @@
-/** A registry as a file, so that a network in a room of its own stands on what was deployed outside of it. */
+/** Serializes a resource registry, so that a program in a sandbox can use resources deployed outside it. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { AssembledStack } from '../../../operator/assembly.ts';

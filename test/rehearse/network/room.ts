@@ -1,4 +1,7 @@
-/** Runs in a rehearsal's room: the network of the registry in /run/rehearsal, with stand-ins for all its hosts. Prints as JSON how their packets fared. */
+/**
+ * The sandbox program of the network test. It builds the network from the registry in /run/rehearsal, adds stub hosts,
+ * and prints connectivity results as JSON.
+ */
 
 import { execFileSync, spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -21,7 +24,7 @@ const topology = readTopology([...new Set(registry.resources.map(({ stack }) => 
 const hosts = standIns(registry, topology);
 const results: Record<string, unknown> = {};
 
-// Stacks come one after the other, and a region goes again at the end.
+// Stacks are added one at a time, and one region is deleted at the end.
 const inStacks = (isThere: (name: string) => boolean) => {
   const some = createResourceRegistry();
   for (const one of registry.resources) if (isThere(one.stack.name)) some.add(one);
@@ -72,7 +75,7 @@ results['seenAs'] = {
   fromTheInternetAtAPrivateAddress: await seenAs({ name: ROOM }, balancer.links[0].address, 443),
 };
 
-// A neighbour's address, which the rules know: only its link gives it away.
+// Spoof a neighbor's address. Security groups allow it, so only the per-interface source check can drop the packet.
 ip(`-netns ${ring1.name} addr add ${ring2.links[0].address}/32 dev lo`);
 results['spoofed'] = await askByUdp(ring1, ring2.links[0].address);
 ip(`-netns ${ring1.name} addr del ${ring2.links[0].address}/32 dev lo`);
@@ -108,7 +111,7 @@ const inLostRegion = await seenAs(ring1, ring4.links[0].address, 7000);
 await network.bringBack('us-west-2');
 results['region'] = { lost: inLostRegion, back: await seenAs(ring1, ring4.links[0].address, 7000) };
 
-// A ring node's machine died, and its interface goes on to the next one, whose own program sets it up.
+// Move a Cassandra node's interface to a replacement instance, and configure it as that instance would.
 await network.addHost('machine', [{ ...ring1.links[0], address: '10.40.40.99', macAddress: '02:00:00:00:00:99' }]);
 const name = await network.addLink('machine', ring1.links[0]);
 const own = ring1.links[0].address;
@@ -136,7 +139,7 @@ process.exit();
 function host(start: string): { readonly name: string; readonly links: readonly [Link, ...Link[]] } {
   const found = hosts.find((one) => one.name.includes(start));
   const [first, ...rest] = found?.links ?? [];
-  if (found === undefined || first === undefined) throw new RangeError(`no host is ${start}`);
+  if (found === undefined || first === undefined) throw new RangeError(`no host matches ${start}`);
   return { name: found.name, links: [first, ...rest] };
 }
 
@@ -148,7 +151,7 @@ async function listen(names: readonly string[]): Promise<void> {
   await once(listening.stdout, 'data');
 }
 
-/** The address that the other end sees, or `silent`. */
+/** Returns the source address that the server sees, or `silent` on timeout. */
 async function seenAs({ name: from }: { readonly name: string }, address: string, port: number, source = '') {
   const { first, end } = await call(from, address, port, source);
   end();
@@ -171,7 +174,7 @@ async function call(from: string, address: string, port: number, source = '') {
   return {
     first,
     end: () => child.stdin.end(),
-    /** @returns milliseconds until it came back. */
+    /** @returns the round-trip time in milliseconds. */
     say: async (line: string): Promise<number> => {
       const said = performance.now();
       child.stdin.write(`${line}\n`);
@@ -181,7 +184,7 @@ async function call(from: string, address: string, port: number, source = '') {
   };
 }
 
-/** Who asks, in the eyes of the name server. */
+/** Returns the source address that the DNS server sees. */
 async function askByUdp({ name: from }: { readonly name: string }, source: string): Promise<string> {
   const server = createSocket('udp4').bind(53, INTERNET.names);
   await once(server, 'listening');

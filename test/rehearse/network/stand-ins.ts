@@ -1,4 +1,7 @@
-/** Hosts in place of all machines and balancers that the templates declare, each with a link in every one of its subnets. */
+/**
+ * Creates a stub host for each instance group and load balancer in the templates, with an interface in each of its
+ * subnets.
+ */
 
 import { addressAt } from '../../../tools/rehearse/network/aws-addresses.ts';
 import type { Host } from '../../../tools/rehearse/network/flows.ts';
@@ -6,7 +9,7 @@ import type { Topology } from '../../../tools/topology/model.ts';
 import { reachOf } from '../../../tools/topology/network.ts';
 import type { ResourceRegistry } from '../../../tools/trial/resource-registry.ts';
 
-/** AWS keeps the first four addresses of a subnet. */
+/** AWS reserves the first four addresses of a subnet. */
 const FIRST_ADDRESS = 4;
 
 export function standIns(registry: ResourceRegistry, { groups }: Topology): readonly Host[] {

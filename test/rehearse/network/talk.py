@@ -1,6 +1,6 @@
-"""Calls `listen.py`, and prints each line that comes back, first the address that it was called from; `silent` when there is no connection.
+"""A client for `listen.py`. It sends stdin and prints each received line, or `silent` if it cannot connect.
 
-Usage: talk.py SOURCE ADDRESS PORT. What it reads from its standard input, it says.
+Usage: talk.py SOURCE ADDRESS PORT
 """
 
 import socket
@@ -18,12 +18,12 @@ except OSError:
 connection.settimeout(None)
 
 
-def say():
+def send_stdin():
     for line in sys.stdin:
         connection.sendall(line.encode())
     connection.shutdown(socket.SHUT_WR)
 
 
-threading.Thread(target=say, daemon=True).start()
+threading.Thread(target=send_stdin, daemon=True).start()
 for line in connection.makefile():
     print(line.strip(), flush=True)

@@ -1,4 +1,4 @@
-/** Two small networks that a peering connection joins, as a deploy leaves them. */
+/** A registry fixture with two small peered VPCs. */
 
 import type { Properties } from '../../../operator/assembly.ts';
 import { createResourceRegistry, type WritableRegistry } from '../../../tools/trial/resource-registry.ts';

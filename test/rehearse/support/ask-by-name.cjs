@@ -1,4 +1,5 @@
-// Asks as a program of ours on a machine would: `ask-by-name.cjs URL PEM` looks the name up where AWS's networks have it, and trusts this authority alone.
+// Usage: `ask-by-name.cjs URL PEM`. Fetches the URL as a service on an instance would, using the VPC resolver and
+// trusting only the given CA.
 const { readFileSync } = require('node:fs');
 const { Resolver } = require('node:dns');
 const { get } = require('node:https');

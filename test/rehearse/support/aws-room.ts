@@ -1,6 +1,6 @@
 /**
- * Runs in a rehearsal's room: AWS at its addresses of the internet, a machine that is a network namespace with one process, and an operator. Prints as
- * JSON what the machine and the operator get. Its argument is the folder of AWS's command line.
+ * The sandbox program of the AWS endpoint test. It starts emulated AWS and a minimal instance, calls AWS as the
+ * instance and as an operator, and prints the results as JSON. Its argument is the AWS CLI's directory.
  */
 
 import { execFileSync, spawn } from 'node:child_process';
@@ -23,7 +23,7 @@ const PAGE = "require('node:http').createServer((_, answer) => answer.end('in th
 const POLL_MS = 100;
 const POLLS_MAX = 200;
 
-/** The router of a region sends the metadata's address where the room has it. */
+/** Redirects the metadata address to the emulated service, as a region's router does. */
 const NETWORK_STEPS = `
 ip addr add ${INTERNET.aws}/32 dev lo
 ip addr add ${INTERNET.metadata}/32 dev lo
@@ -41,7 +41,7 @@ nft 'add chain ip room pre { type nat hook prerouting priority -100; }'
 nft add rule ip room pre ip daddr 169.254.169.254 tcp dport 80 dnat to ${INTERNET.metadata}
 mount --bind /run/hosts /etc/hosts`;
 
-/** Exactly what our services do: no setting leads them, and the credentials are those of the machine. */
+/** Like our services, this program uses the default endpoints and the instance's credentials. */
 const PROGRAM = `
 import sm from '@aws-sdk/client-secrets-manager';
 import sts from '@aws-sdk/client-sts';
@@ -52,7 +52,7 @@ console.log(JSON.stringify({ secret, identity }));`;
 
 writeFileSync('/run/hosts', NAMES.map((name) => `${INTERNET.aws} ${name}\n`).join(''));
 execFileSync('sh', ['-euc', NETWORK_STEPS], { stdio: 'inherit' });
-// A container begins with a process that is the first of its own.
+// Start the process as PID 1 of its own namespace, like a container's init.
 spawn('ip', [
   'netns',
   'exec',
@@ -102,7 +102,7 @@ const shell = await run('sh', ['-c', `echo 'ip -4 -o addr show ens5; echo $$' | 
 const far = createServer((_, answer) => answer.end('beyond the machine'));
 await once(far.listen(9042, GATEWAY), 'listening');
 
-/** What is found behind a forwarded port. */
+/** Fetches a page through a forwarded port. */
 async function readThrough(document: string, parameters: string, port: number): Promise<string> {
   const options = `--document-name ${document} --parameters ${parameters},localPortNumber=${port}`;
   const child = spawn('sh', ['-c', `exec ${session} ${options}`], {
@@ -125,5 +125,5 @@ const forwarded = [
   await readThrough('AWS-StartPortForwardingSessionToRemoteHost', `host=${GATEWAY},portNumber=9042`, 19_042),
 ];
 console.log(JSON.stringify({ service, calls, shell, forwarded }));
-// The room ends with this process, and takes everything along.
+// Exiting also kills everything else in the sandbox.
 process.exit();

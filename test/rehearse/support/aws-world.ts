@@ -1,4 +1,4 @@
-/** A machine and the resources around it, written by hand, for tests of what stands in for AWS. */
+/** Fixtures for the AWS emulation tests: one instance with its role and VPC. */
 
 import type { AssembledStack, Properties } from '../../../operator/assembly.ts';
 import type { Link, Machine, Machines } from '../../../tools/rehearse/world.ts';
@@ -32,7 +32,7 @@ export function machinesWith(run: Machines['run'] = async () => ({ code: 0, stdo
   return { running: [MACHINE], run };
 }
 
-/** @param resources declared properties with their type, by physical id */
+/** @param resources each resource's type and properties, keyed by physical ID. */
 export function registryWith(
   resources: Readonly<Record<string, Properties & { readonly type: string }>>,
   stackName = `loadtest-${REGION}-data`,
@@ -60,7 +60,7 @@ const STATEMENTS = [
   },
 ];
 
-/** The machine's role: it has sessions, and reads one secret. */
+/** The instance role, which allows SSM sessions and reading one secret. */
 export const ROLE = {
   [MACHINE.roleName]: {
     type: 'AWS::IAM::Role',

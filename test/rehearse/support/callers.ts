@@ -1,11 +1,14 @@
-/** Machines of a deployed environment as callers: where their settings send them, and from which addresses and groups. */
+/**
+ * Reads the endpoints that each Auto Scaling group is configured to call, and the addresses and security groups that it
+ * calls from.
+ */
 
 import { items, members, type Properties } from '../../../operator/assembly.ts';
 import { addressAt } from '../../../tools/rehearse/network/aws-addresses.ts';
 import { readUserData } from '../../../tools/topology/user-data.ts';
 import type { ResourceRegistry } from '../../../tools/trial/resource-registry.ts';
 
-/** An interface of a machine in a subnet. */
+/** An instance's network interface in one subnet. */
 export interface Place {
   readonly region: string;
   readonly subnetId: string;
@@ -14,16 +17,16 @@ export interface Place {
 }
 
 export interface Caller {
-  /** Stack and group, for people. */
+  /** The stack name and logical ID, for messages. */
   readonly name: string;
   readonly region: string;
-  /** One in each subnet in which the machine may start. */
+  /** One per subnet in which the instance can launch. */
   readonly places: readonly Place[];
-  /** Its interface that outlives machines, if it has one. */
+  /** The persistent network interface, if any. */
   readonly own: Place | undefined;
-  /** Undefined where the release in the image has no program for the machine. */
+  /** Undefined if the image's release has no program for this instance. */
   readonly role: string | undefined;
-  /** Of all its files. */
+  /** The merged settings of all its environment files. */
   readonly settings: Readonly<Record<string, string>>;
   readonly targetGroupArns: readonly string[];
 }
@@ -34,9 +37,9 @@ export interface Called {
   readonly port: number;
 }
 
-/** The first address that AWS gives away. */
+/** The offset of the first usable address in a subnet. */
 const FIRST_PLACE = 4;
-/** Settings by which a machine knows itself, or tells others of a place. It calls nobody there. */
+/** Settings that hold an instance's own address or an advertised URL. The instance does not connect to them. */
 const TOLD = [
   /_PUBLIC_URL$/,
   /_CONTENT_URL$/,
@@ -48,7 +51,7 @@ const TOLD = [
   /_LISTEN_HOST$/,
   /^RING_NODE_ADDRESS$/,
 ];
-/** Hosts whose port another setting has. */
+/** Maps each host setting to the setting that holds its port. */
 const PORTS: Readonly<Record<string, string>> = {
   RING_NODE_SEEDS: 'RING_NODE_STORAGE_PORT',
   WEBHEAD_CASSANDRA_CONTACT_POINTS: 'WEBHEAD_CASSANDRA_PORT',
@@ -84,7 +87,7 @@ export function readCallers(registry: ResourceRegistry): readonly Caller[] {
   });
 }
 
-/** Interfaces that outlive machines. */
+/** Returns the standalone network interfaces, which outlive instances. */
 function readInterfaces(registry: ResourceRegistry): readonly Place[] {
   return registry.ofType('AWS::EC2::NetworkInterface').map(({ stack, declared }) => ({
     region: stack.region,
@@ -94,7 +97,7 @@ function readInterfaces(registry: ResourceRegistry): readonly Place[] {
   }));
 }
 
-/** Every place that a machine calls because a setting says so. Those on itself are left out. */
+/** Returns the remote endpoints that an instance's settings make it call. Loopback addresses are excluded. */
 export function placesCalled({ settings, region }: Pick<Caller, 'settings' | 'region'>): readonly Called[] {
   return Object.entries(settings)
     .filter(([setting]) => !TOLD.some((pattern) => pattern.test(setting)))

@@ -1,6 +1,6 @@
 /**
- * Runs in a rehearsal's room: loadtest as moto has it, without its machines, and `npm run destroy -- loadtest` as an operator runs it, by the names of AWS.
- * Prints as JSON how that ended, and what is left.
+ * The sandbox program of the destroy test. It deploys loadtest to moto without booting instances, runs
+ * `npm run destroy -- loadtest`, and prints the result and the remaining stacks as JSON.
  */
 
 import { execFile } from 'node:child_process';
@@ -19,9 +19,9 @@ import { fixtureEnvironment } from '../../fixtures/environments.ts';
 import { sharedStacks } from '../../topology/support/assembly.ts';
 
 const LOADTEST = fixtureEnvironment('loadtest');
-/** On its own, the command needs a minute: it looks at its stacks every five seconds. */
+/** The command polls its stacks every five seconds, so it takes about a minute. */
 const DESTROY_MS_MAX = 600_000;
-const NO_MACHINES = { running: [], run: () => Promise.reject(new RangeError('no machine runs here')) };
+const NO_MACHINES = { running: [], run: () => Promise.reject(new RangeError('this test runs no instances')) };
 const NO_HEALTH = { health: () => [] };
 
 const wanted = stacksOf(sharedStacks(), 'loadtest');
@@ -38,7 +38,7 @@ await openNames(world, { balancers: NO_HEALTH });
 await openAws(world, { machines: NO_MACHINES, balancers: NO_HEALTH, deployment: stacks });
 const { environment } = openOperatorPlace(world, { machines: NO_MACHINES, authorityFile });
 
-// The servers of this process answer it meanwhile.
+// Run it asynchronously, because this process serves its API calls.
 const ended = await new Promise<object>((resolve) => {
   const parameters = ['--disable-warning=ExperimentalWarning', 'tools/destroy.ts', 'loadtest', '--yes'];
   const options = { env: { ...process.env, ...environment }, timeout: DESTROY_MS_MAX };

@@ -1,6 +1,6 @@
 /**
- * Runs in a rehearsal's room: the networks, balancers and names of loadtest's templates, with servers of a few lines where its webheads would be. Prints
- * as JSON what clients saw.
+ * The sandbox program of the edge test. It runs loadtest's VPCs, load balancers and DNS with stub webheads, and prints
+ * what clients observed as JSON.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -47,7 +47,7 @@ await prepareAccount(moto, stacks, [LOADTEST.publicZone]);
 const { registry, deploy } = createDeployment(moto);
 await deploy(stacks);
 const authority = await createAuthority();
-/** What is deployed later. */
+/** Resources that the test adds after the deployment. */
 const added: CreatedResource[] = [];
 const growing: ResourceRegistry = {
   ...registry,
@@ -79,18 +79,18 @@ resolver.setServers([INTERNET.names]);
 const webheadBalancer = readBalancers(registry).find(({ name }) => name === `webhead-balancer.${EAST}`);
 const groups = webheadBalancer?.groups ?? [];
 
-/** Healthy targets of the webheads' balancer in the first region, in both of its groups. */
+/** Returns the healthy targets in both target groups of the first region's webhead load balancer. */
 const healthy = () =>
   balancers.health().filter((one) => one.state === 'healthy' && groups.some(({ arn }) => arn === one.targetGroupArn));
 await until('the webheads', () => healthy().length === 4, SLOWLY);
 
-// By its public name, from outside.
+// Send requests to the public name from the internet.
 const answers = await Promise.all(Array.from({ length: 20 }, () => ask('/')));
 found['statuses'] = [...new Set(answers.map(({ status }) => status))];
 found['names'] = [...new Set(answers.map(({ name }) => name))].sort();
 found['headers'] = (await ask('/', { 'x-forwarded-for': '192.0.2.1', an_odd_name: 'yes' })).headers;
 
-// What each network sees.
+// Resolve a private name from each network.
 const lookUp = (name: string) =>
   `${process.execPath} -e "const r = new (require('dns').promises.Resolver)(); r.setServers(['169.254.169.253']); r.resolve4('${name}').then(String, (e) => e.code).then(console.log)"`;
 const ring = 'ring-1.internal.loadtest.idp.example.org';
@@ -103,11 +103,11 @@ found['secondsOff'] = await secondsOff();
 const searching = `${process.execPath} test/rehearse/support/ask-by-name.cjs https://search.internal.loadtest.idp.example.org ${CA}`;
 found['search'] = {
   router: (await runIn(routers[0] ?? '', searching)).stdout,
-  // Its rules lead nowhere near.
+  // Its security group does not allow this connection.
   webhead: (await runIn(`webhead-1.${EAST}`, searching)).stdout,
 };
 
-// A target is taken out of one group while others ask.
+// Deregister a target from one group under load.
 const heartbeats = groups.find(({ name }) => name !== webheadGroup()) ?? groups[0];
 const [first] = healthy().filter(({ targetGroupArn }) => targetGroupArn === heartbeats?.arn);
 const asking = askUntil(wait(3000));
@@ -122,7 +122,7 @@ const beats = await Promise.all(Array.from({ length: 10 }, () => ask('/__heartbe
 found['heartbeats'] = { from: [...new Set(beats.map(({ name }) => name))], without: found[first?.targetId ?? ''] };
 found['failedWhileRefreshed'] = (await asking).filter(({ status }) => status !== 200).length;
 
-// A listener gets more rules while others ask, and one waits.
+// Add listener rules under load, with one slow request in flight.
 const waiting = ask('/slow');
 const askingOn = Promise.all([1, 2, 3].map(() => askUntil(wait(5000))));
 const [rule] = registry
@@ -136,7 +136,7 @@ found['closed'] = (await ask('/closed/for/now')).status;
 found['failedWhileChanged'] = (await askingOn).flat().filter(({ status }) => status !== 200).length;
 found['waited'] = (await waiting).status;
 
-// A machine dies with a request, and is asked until its checks have failed.
+// Kill a target with a request in flight. It keeps receiving requests until its health checks fail.
 const slow = Array.from({ length: 2 }, () => ask('/slow'));
 await wait(500);
 webheads.get(`webhead-1.${EAST}`)?.kill('SIGKILL');
@@ -146,7 +146,7 @@ found['inFlight'] = (await Promise.all(slow)).map(({ status }) => status).sort()
 found['failedUntilNoticed'] = (await meanwhile).some(({ status }) => status === 502);
 found['failedAfterwards'] = (await askUntil(wait(1000))).filter(({ status }) => status !== 200).length;
 
-// The region has none left: its name goes to the other one.
+// Kill the region's last target, so that DNS fails over.
 const regionOf = async () => ((await resolver.resolve4(ACCOUNTS))[0]?.startsWith('52.40.') ? EAST : WEST);
 const before = await regionOf();
 webheads.get(`webhead-2.${EAST}`)?.kill('SIGKILL');
@@ -175,7 +175,7 @@ function webheadGroup(): string | undefined {
   return listener?.otherwise.type === 'forward' ? listener.otherwise.group : undefined;
 }
 
-/** One request from the internet, by the name that the certificate must have. */
+/** Sends one request from the internet, verifying the certificate against the public name. */
 async function ask(path: string, headers = {}): Promise<{ status: number; name?: string; headers?: object }> {
   const [host] = await resolver.resolve4(ACCOUNTS);
   const request = get({

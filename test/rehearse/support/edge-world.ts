@@ -1,4 +1,7 @@
-/** Two regions with a public balancer each, one name for both, and what is private in each, written by hand. */
+/**
+ * A registry fixture with two regions. Each has a public load balancer and a private hosted zone, and both share one
+ * latency-routed name.
+ */
 
 import type { AssembledStack, Properties } from '../../../operator/assembly.ts';
 import { createResourceRegistry, type WritableRegistry } from '../../../tools/trial/resource-registry.ts';
@@ -9,7 +12,7 @@ const PUBLIC_ZONE = 'Z0PUBLIC';
 
 type Resources = Readonly<Record<string, Properties & { readonly type: string; readonly attributes?: Properties }>>;
 
-/** @param more of the first region, by physical id */
+/** @param more additional resources for the first region, keyed by physical ID. */
 export function edgeWorld(more: Resources = {}): WritableRegistry {
   const registry = createResourceRegistry();
   const add = (region: string, resources: Resources) => {

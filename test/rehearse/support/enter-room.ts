@@ -1,4 +1,4 @@
-/** Opens the room of a small world, and asks it from outside. */
+/** Starts `small-room.ts` in a sandbox and returns an RPC client for it. */
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -6,11 +6,11 @@ import { readAssembly, stacksOf } from '../../../operator/assembly.ts';
 import { prepareImages } from '../../../tools/rehearse/images/images.ts';
 import type { SmallRoom } from './small-room.ts';
 
-/** For the time limit of the `beforeAll` that asks for it: packages are downloaded for a first one. */
+/** The `beforeAll` timeout for building the image. The first build downloads packages. */
 export const IMAGE_MS_MAX = 900_000;
 const ASSEMBLY = 'cdk.out';
 
-/** The folder of the root file system that services have, made when it is not there yet. Nobody may write there. Needs `npm run synth`. */
+/** Returns the read-only root file system of the service image, building it if necessary. Requires `npm run synth`. */
 export async function serviceImage(): Promise<string> {
   const images = await prepareImages(stacksOf(readAssembly(ASSEMBLY), 'loadtest'), {
     assembly: ASSEMBLY,
@@ -18,11 +18,11 @@ export async function serviceImage(): Promise<string> {
     onProgress: (line) => process.stderr.write(`${line}\n`),
   });
   const found = [...images].find(([parameter]) => parameter.includes('/image/service/'));
-  if (found === undefined) throw new Error(`no image is for services: ${[...images.keys()].join(', ')}`);
+  if (found === undefined) throw new Error(`no service image among: ${[...images.keys()].join(', ')}`);
   return found[1];
 }
 
-/** @param folder on disk; inside, it is `/run/rehearsal`. */
+/** @param folder a directory on disk, which is mounted at `/run/rehearsal` in the sandbox. */
 export function enterRoom({ image, folder }: { readonly image: string; readonly folder: string }): SmallRoom {
   const program = [
     '--disable-warning=ExperimentalWarning',
@@ -33,7 +33,7 @@ export function enterRoom({ image, folder }: { readonly image: string; readonly 
   const child = spawn('tools/rehearse/room.sh', [folder, process.execPath, ...program], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
-  // A room that has ended is told of by the question that it does not answer.
+  // If the sandbox has exited, the pending call reports it.
   child.stdin.on('error', () => undefined);
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const ask =
@@ -41,7 +41,7 @@ export function enterRoom({ image, folder }: { readonly image: string; readonly 
     async (...parameters: readonly unknown[]) => {
       child.stdin.write(`${JSON.stringify({ method, parameters })}\n`);
       const { value, done } = await lines.next();
-      if (done) throw new Error(`the room ended before it answered ${method}`);
+      if (done) throw new Error(`the sandbox exited before responding to ${method}`);
       const { result, fault } = JSON.parse(value) as { result?: unknown; fault?: string };
       if (fault !== undefined) throw new Error(fault);
       return result;

@@ -1,4 +1,4 @@
-/** A stack that makes one image, by documents that a test writes. */
+/** Builds a stack with one Image Builder image from documents that a test supplies. */
 
 import type { AssembledStack, TemplateValue } from '../../../operator/assembly.ts';
 
@@ -6,7 +6,7 @@ export interface Document {
   readonly name: string;
   readonly phase: string;
   readonly steps: readonly { readonly action: string; readonly inputs: TemplateValue }[];
-  /** What the recipe gives to it. */
+  /** The parameter values that the recipe passes to the document. */
   readonly parameters?: Readonly<Record<string, string>>;
 }
 

@@ -1,22 +1,25 @@
-/** Replays the schedules that a rehearsal's stacks have, in the order of their times, without waiting for them. */
+/** Replays the stacks' deletion schedules in chronological order, without waiting for the scheduled times. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import type { RehearsedStacks } from '../../../tools/rehearse/stacks.ts';
 import type { ResourceRegistry } from '../../../tools/trial/resource-registry.ts';
 import { readPasses } from '../../topology/support/deletion.ts';
 
-/** A stack of ours goes within seconds here; on AWS some take longer than the minute until the next one is asked. */
+/** An emulated deletion takes seconds. On AWS, some take longer than the minute between schedules. */
 const GOING_MS_MAX = 60_000;
 const POLL_MS = 10;
 
 export interface AskedToGo {
-  /** Since the first pass. */
+  /** Minutes since the first schedule. */
   readonly minute: number;
   readonly stack: string;
   readonly isGone: boolean;
 }
 
-/** One night. A schedule asks for nothing once the stack that has it is gone. @returns each request that a schedule made. */
+/**
+ * Replays one night. A schedule does not fire once its own stack is deleted.
+ * @returns each deletion attempt and its outcome.
+ */
 export async function replayNight(registry: ResourceRegistry, stacks: RehearsedStacks): Promise<readonly AskedToGo[]> {
   const declaring = new Set(registry.ofType('AWS::Scheduler::Schedule').map(({ stack }) => stack));
   const asked: AskedToGo[] = [];

@@ -1,4 +1,6 @@
-/** Whether a call arrives: what the name leads to, who listens there, and what routes and security groups say on the way. As the rehearsal's network has it. */
+/**
+ * Static reachability analysis on the rehearsal's network model. It checks DNS, listeners, routes and security groups.
+ */
 
 import { type Balancer, readBalancers } from '../../../tools/rehearse/balancers/declared.ts';
 import { answer, type Circumstances } from '../../../tools/rehearse/names/answer.ts';
@@ -11,7 +13,7 @@ import { covers, prefixLength } from '../../../tools/topology/cidr.ts';
 import type { ResourceRegistry } from '../../../tools/trial/resource-registry.ts';
 import { type Called, type Caller, type Place, placesCalled, readCallers } from './callers.ts';
 
-/** Something that takes connections. */
+/** An address and port that accept connections. */
 interface Listener {
   readonly address: string;
   readonly port: number;
@@ -34,7 +36,7 @@ const ALL_WELL: Circumstances = {
   lostPlaces: new Set(),
 };
 
-/** Reads a deployed environment with every part of a rehearsal that reads it. @throws what those throw */
+/** Parses a deployed environment with the rehearsal's own readers, and propagates their errors. */
 export function readEnvironment(registry: ResourceRegistry): Environment {
   const networks = readRegionNetworks(registry);
   const balancers = readBalancers(registry);
@@ -69,13 +71,14 @@ export function readEnvironment(registry: ResourceRegistry): Environment {
   };
 }
 
-/** Every call that a setting asks for and that does not arrive, in words. */
+/** Returns a message for each configured endpoint that its caller cannot reach. */
 export function callsLost(environment: Environment): readonly string[] {
   const lost = environment.callers.flatMap((caller) =>
     placesCalled(caller).flatMap((called) => {
       const places = [...caller.places, ...(caller.own === undefined ? [] : [caller.own])];
       const faults = places.map((place) => faultOf(environment, place, called));
-      // A machine with an interface of its own may call by either; one that may start in several subnets must reach it from each.
+      // An instance with a persistent interface may use either interface. Any other instance must succeed from every
+      // subnet.
       const isLost = caller.own === undefined ? faults.some(Boolean) : faults.every(Boolean);
       const fault = faults.find((one) => one !== undefined);
       return isLost ? [`${caller.name}: ${called.setting}: ${called.host}:${called.port}: ${fault}`] : [];
@@ -105,17 +108,17 @@ function faultAt(
   const network = networks.find(({ region }) => region === from.region);
   if (network === undefined) return 'no network';
   const listener = listeners.find((one) => one.address === address && one.port === port);
-  if (listener === undefined && address !== INTERNET.aws) return `nobody listens at ${address}`;
+  if (listener === undefined && address !== INTERNET.aws) return `no listener at ${address}`;
   const isPrivate = networks.some(({ range }) => covers(range, address));
   const target = { address, groupIds: isPrivate ? (listener?.groupIds ?? []) : [] };
-  if (!passes(network, { way: 'out', own: from, other: target, port })) return 'no rule lets it out';
+  if (!passes(network, { way: 'out', own: from, other: target, port })) return 'no egress rule';
   const fault = routeFault(network, from, address);
   if (fault !== undefined || listener === undefined || listener.groupIds.length === 0) return fault;
   const there = networks.find(({ groupIds }) => listener.groupIds.some((id) => groupIds.includes(id)));
-  // From outside of its network, a caller has the address of its gateway and no group.
+  // Over the internet, the caller appears with a public address and no security group.
   const seen = isPrivate ? from : { address: publicAddressOf(from.address), groupIds: [] };
   const isLetIn = there !== undefined && passes(there, { way: 'in', own: listener, other: seen, port });
-  return isLetIn ? undefined : 'no rule lets it in';
+  return isLetIn ? undefined : 'no ingress rule';
 }
 
 type End = Pick<Place, 'address' | 'groupIds'>;
@@ -147,7 +150,7 @@ function routeFault({ range, subnets }: RegionNetwork, { subnetId }: Place, addr
   return route === undefined ? 'no route' : undefined;
 }
 
-/** What a balancer sends to machines that do not listen there, or that its rules keep from them. */
+/** Returns a message for each load balancer target that is not listening or is blocked by security groups. */
 export function targetsLost(
   { networks, balancers, callers }: Environment,
   registry: ResourceRegistry,
@@ -158,8 +161,8 @@ export function targetsLost(
       const port = Number(group?.['Port']);
       const balancer = balancers.find(({ groups }) => groups.some((one) => one.arn === arn));
       const network = networks.find((one) => one.region === region);
-      if (balancer === undefined || network === undefined) return [`${name}: ${arn} belongs to no balancer`];
-      // Machines of an older release may stand idle until the next one.
+      if (balancer === undefined || network === undefined) return [`${name}: ${arn} belongs to no load balancer`];
+      // An instance may be idle if its release predates its role.
       const listens =
         role === undefined ||
         Object.entries(settings).some(([key, value]) => /_PORT$/.test(key) && Number(value) === port);

@@ -1,16 +1,16 @@
-/** Runs a program of the tests in a rehearsal's room, and reads what it found. */
+/** Runs a test program in a sandbox and parses its result. */
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { fetchMoto } from '../../../tools/moto/moto.ts';
 
 interface RoomOptions {
-  /** Is seen at /run/rehearsal inside. */
+  /** Mounted at /run/rehearsal in the sandbox. */
   readonly folder: string;
   readonly msMax: number;
 }
 
-/** @returns the last line that the program printed, which is JSON. */
+/** @returns the last line of the program's output, parsed as JSON. */
 export async function runInRoom(
   [program, ...parameters]: readonly [string, ...string[]],
   { folder, msMax }: RoomOptions,

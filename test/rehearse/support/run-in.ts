@@ -1,4 +1,4 @@
-/** Runs programs in a room, and shell commands in a network namespace, in place of the machine that it stands for. */
+/** Runs programs in the sandbox, and shell commands in an instance's network namespace. */
 
 import { execFile } from 'node:child_process';
 import type { Ended } from '../../../tools/rehearse/world.ts';

@@ -1,22 +1,25 @@
-/** Runs in a rehearsal's room: a small world, led by lines of JSON on standard input. Usage: small-room.ts IMAGE FOLDER */
+/**
+ * The sandbox program of the instance tests. It runs a minimal environment, controlled by JSON lines on stdin.
+ * Usage: small-room.ts IMAGE FOLDER
+ */
 
 import { createInterface } from 'node:readline';
 import type { TargetHealth } from '../../../tools/rehearse/world.ts';
 import { openSmallWorld } from './small-world.ts';
 
-/** What a test may ask for, by name, with the parameters in order. */
+/** The methods that a test can call remotely. */
 export interface SmallRoom {
   running(): Promise<
     readonly { readonly name: string; readonly instanceId: string; readonly addresses: readonly string[] }[]
   >;
-  /** @returns the output of a command in a machine, whatever its exit code. */
+  /** @returns the output of a command on an instance, regardless of its exit code. */
   run(name: string, command: string): Promise<string>;
   kill(name: string): Promise<void>;
   stop(name: string): Promise<void>;
   start(name: string): Promise<void>;
   call(service: string, operation: string, parameters: object): Promise<unknown>;
   setHealth(health: readonly TargetHealth[]): Promise<void>;
-  /** Ends all machines, and this process. */
+  /** Shuts down all instances and exits. */
   close(): Promise<void>;
 }
 
@@ -33,9 +36,9 @@ const room: SmallRoom = {
     })),
   run: async (name, command) => {
     const machine = machines.running.find((one) => one.name === name);
-    if (machine === undefined) return `${name} does not run`;
+    if (machine === undefined) return `${name} is not running`;
     const ended = await machines.run(machine.instanceId, command, RUN_SECONDS_MAX).catch((error: unknown) => {
-      // It is there already, and boots.
+      // The instance exists but is still booting.
       if (error instanceof RangeError) return { stdout: '', stderr: error.message };
       throw error;
     });

@@ -1,4 +1,7 @@
-/** A stack of one network with two kinds of machines: services of which one is like the other, and one that has a volume and an address of its own. */
+/**
+ * A test stack with one VPC and two kinds of instances: stateless services, and a "keeper" with a persistent volume and
+ * address.
+ */
 
 import type { AssembledStack, Properties, Resource } from '../../../operator/assembly.ts';
 import { INTERNET } from '../../../tools/rehearse/world.ts';
@@ -14,7 +17,7 @@ echo "this machine is $(hostname)"
 echo ran >> /var/lib/times
 `;
 
-/** As the topology has it for ring nodes and log routers. */
+/** Mirrors the user data of Cassandra nodes and log routers. */
 const KEEPER_DATA = `#!/bin/sh
 set -eu
 echo ${INTERNET.aws} ec2.${REGION}.amazonaws.com >> /etc/hosts

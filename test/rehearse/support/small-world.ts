@@ -1,4 +1,4 @@
-/** A small world in a room, for tests of machines: one stack, in which they have their network and AWS. */
+/** Deploys the small test stack in a sandbox, with emulated networking and AWS APIs. */
 
 import { startMoto } from '../../../tools/moto/moto.ts';
 import { createAuthority } from '../../../tools/rehearse/authority.ts';
@@ -11,19 +11,22 @@ import { IMAGE_PARAMETER, REGION, SMALL_STACK } from './small-stack.ts';
 
 export interface SmallWorld {
   readonly machines: Machines;
-  /** What the balancers are to say from now on. */
+  /** Sets the target health that the fake load balancers report. */
   setHealth(health: readonly TargetHealth[]): void;
   call(service: string, operation: string, parameters: object): Promise<unknown>;
 }
 
-/** @param image the folder of a root file system. @param folder keeps volumes. */
+/**
+ * @param image the directory of a root file system.
+ * @param folder the directory for volumes.
+ */
 export async function openSmallWorld({ image, folder }: { image: string; folder: string }): Promise<SmallWorld> {
   const moto = await startMoto({ accountId: SMALL_STACK.account });
   const call: SmallWorld['call'] = (service, operation, parameters) =>
     moto.call({ service, region: REGION, operation, parameters });
   await call('ssm', 'PutParameter', { Name: IMAGE_PARAMETER, Type: 'String', Value: 'ami-1' });
   const { registry, faults } = await deploy([SMALL_STACK], moto);
-  if (faults.length > 0) throw new Error(`the small stack has faults: ${JSON.stringify(faults)}`);
+  if (faults.length > 0) throw new Error(`the small stack failed to deploy: ${JSON.stringify(faults)}`);
   const world: World = { account: SMALL_STACK.account, moto, registry, authority: await createAuthority() };
 
   let health: readonly TargetHealth[] = [];

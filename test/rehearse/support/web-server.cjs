@@ -1,4 +1,4 @@
-// Answers by HTTPS in the place of a machine of ours: `web-server.cjs NAME PEM`. Whoever asks for `/slow` waits for ten seconds.
+// Usage: `web-server.cjs NAME PEM`. An HTTPS stub for a webhead. It delays responses to `/slow` by ten seconds.
 const { readFileSync } = require('node:fs');
 const { createServer } = require('node:https');
 

@@ -1,4 +1,4 @@
-/** A release that nobody has made yet: the assembly of changed sources. */
+/** Synthesizes a new release from a modified copy of the sources. */
 
 import { execFile } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -24,7 +24,7 @@ export function copyProject(): string {
   return root;
 }
 
-/** @param statement is the first thing that the program of webheads does. */
+/** @param statement code that the webhead runs before it starts. */
 export async function makeChangedRelease(statement: string): Promise<ChangedRelease> {
   const root = copyProject();
   const file = join(root, WEBHEAD);

@@ -1,16 +1,16 @@
-/** Log lines of every machine reach the search. */
+/** Tests that the logs of every role reach OpenSearch. */
 
 import { expect, test } from '@jest/globals';
 import { until } from '../../support/until.ts';
 import type { WholeRehearsal } from './rehearsal.ts';
 
-/** What writes into files, on machines of every role. A role alone would be found by the lines of its machine's journal. */
+/** The services that write log files. Searching by role would also match lines from the systemd journal. */
 const SERVICES = ['dbwriter', 'keysigner', 'log-router', 'mail-sink', 'ring-node', 'tokenserver', 'webhead'];
 const SEARCH_MS_MAX = 180_000;
 
 export function logCases(rehearsal: () => WholeRehearsal): void {
   test(
-    'a line of each role is found in the search, by the command of the runbook',
+    '`logs find` returns log lines from every service',
     async () => {
       const find = [process.execPath, 'tools/picl-idp.cjs', 'logs', 'find', 'loadtest'];
       let missing = SERVICES;

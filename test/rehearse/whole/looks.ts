@@ -1,4 +1,4 @@
-/** What tests do to a rehearsal of loadtest, and how they look at it. */
+/** Helpers for controlling and inspecting a loadtest rehearsal. */
 
 import { expect } from '@jest/globals';
 import type { MachineStatus } from '../../../tools/rehearse/console/protocol.ts';
@@ -8,11 +8,11 @@ import type { WholeRehearsal } from './rehearsal.ts';
 export const ACCOUNTS_URL = 'https://accounts.loadtest.idp.example.org';
 export const TOKENS_URL = 'https://tokens.loadtest.idp.example.org';
 export const [FIRST, SECOND] = ['us-east-1', 'us-west-2'];
-/** Until ring nodes are well again, too. */
+/** Long enough for Cassandra nodes to recover. */
 export const SLOWLY = { msMax: 240_000, everyMs: 1000 };
 const MACHINES = 27;
 
-/** A command of the console, which must end well. */
+/** Runs a console command and asserts that it succeeds. */
 export async function tell(rehearsal: WholeRehearsal, ...command: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await rehearsal.console(...command);
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -23,7 +23,7 @@ export function shell(rehearsal: WholeRehearsal, machine: string, script: string
   return tell(rehearsal, 'exec', machine, 'sh', '-ec', script);
 }
 
-/** Those of the first region. */
+/** Returns the instances of a role in the first region. */
 export async function machinesOf(rehearsal: WholeRehearsal, role: string): Promise<readonly MachineStatus[]> {
   return (await rehearsal.status()).machines.filter((one) => one.role === role && one.region === FIRST);
 }
@@ -37,10 +37,10 @@ export function allWell(rehearsal: WholeRehearsal): Promise<void> {
     const { machines } = await rehearsal.status();
     return machines.length >= MACHINES && machines.every(({ health }) => health === 'healthy');
   };
-  return until('all machines to be well', areWell, SLOWLY);
+  return until('all instances to be healthy', areWell, SLOWLY);
 }
 
-/** To machines that have no route to it, a service of AWS is gone. */
+/** Runs `meanwhile` while `host` is unreachable from the given instances, to simulate an AWS service outage. */
 export async function without(
   rehearsal: WholeRehearsal,
   { host, machines }: { readonly host: string; readonly machines: readonly string[] },
@@ -53,7 +53,7 @@ export async function without(
   await meanwhile().finally(() => route('delete'));
 }
 
-/** One call of the client library, by somebody who is nearest to a region. */
+/** Calls one method of the client library as a user closest to `region`. */
 export async function call(rehearsal: WholeRehearsal, region: string, [method, argument]: readonly [string, unknown]) {
   await tell(rehearsal, 'near', region);
   const program = `const { createAccountsClient } = await import('./app/client/client.ts');
@@ -77,7 +77,7 @@ export async function answers(rehearsal: WholeRehearsal, url: string): Promise<b
   return code === 0;
 }
 
-/** @returns how a sign-up at a region ended. */
+/** @returns `signed up`, or the error output. */
 export async function signUp(rehearsal: WholeRehearsal, region: string): Promise<string> {
   const { code, stderr } = await rehearsal.console('sign-up', region);
   return code === 0 ? 'signed up' : stderr;

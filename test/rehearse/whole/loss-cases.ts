@@ -1,4 +1,6 @@
-/** "What is lost with what" of docs/topology.md, each row on machines that run: while it is lost, people go on as the row says. */
+/**
+ * Injects each failure listed in docs/topology.md into a running rehearsal, and checks the documented effect on users.
+ */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterEach, beforeAll, describe, expect, test } from '@jest/globals';
@@ -28,14 +30,14 @@ const SERVICES = ['webhead', 'keysigner', 'dbwriter', 'tokenserver'];
 export function lossCases(rehearsal: () => WholeRehearsal): void {
   let person: Person;
 
-  /** People go on for some seconds after something has happened. */
+  /** Generates user traffic during an event and for `seconds` after it. */
   const afterwards = (seconds: number, happens: () => Promise<unknown> = async () => undefined) =>
     whilePeopleUse(rehearsal(), person, async () => {
       await wait(1000);
       await happens();
       await wait(seconds * 1000);
     });
-  /** Its machine, its address, and the id of its volume's file system. */
+  /** Returns a node's instance ID, persistent address and file system UUID. */
   const lookAt = async (node: string) => ({
     machine: (await rehearsal().status()).machines.find(({ name }) => name === node)?.instanceId,
     kept: await shell(
@@ -45,7 +47,7 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     ),
   });
 
-  describe('when something is lost', () => {
+  describe('outage of', () => {
     beforeAll(async () => {
       person = await signUpPerson(rehearsal());
     }, STEP_MS_MAX);
@@ -56,7 +58,7 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     }, STEP_MS_MAX);
 
     test(
-      'a webhead: no request fails but those in flight, and Auto Scaling starts another one',
+      'a webhead: only in-flight requests fail, and Auto Scaling replaces it',
       async () => {
         const [lost] = await machinesOf(rehearsal(), 'webhead');
         const outcomes = await afterwards(20, () => tell(rehearsal(), 'kill', String(lost?.name)));
@@ -70,7 +72,7 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     );
 
     test(
-      "a ring node's machine: nobody notices, and the next machine has the node's volume and address",
+      'a Cassandra instance: no request fails, and the replacement has the same volume and address',
       async () => {
         const before = await lookAt('ring-2');
         expect(before.kept).toMatch(/^10\.40\.41\.20\n[0-9a-f-]{36}\n$/);
@@ -84,7 +86,7 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     );
 
     test(
-      'the link between the regions: both go on, new accounts wait, and each learns what the other wrote when it is back',
+      'the inter-region link: both regions serve existing users, sign-ups fail, and writes replicate after recovery',
       async () => {
         const outcomes = await afterwards(15, () => tell(rehearsal(), 'cut'));
         expect(failures(outcomes)).toEqual([]);
@@ -104,13 +106,14 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
       STEP_MS_MAX,
     );
 
-    // While clusters have a machine in another zone: a rehearsal does not spread them again when a zone is back.
+    // Must run while every service still has an instance in another zone. A rehearsal does not rebalance after a zone
+    // recovers.
     test(
-      'the first zone, with the ways out: people go on in the others, whose machines reach neither the internet nor AWS',
+      'the zone with the NAT gateway: other zones keep serving users, but cannot reach the internet or AWS',
       async () => {
         const zone = `${FIRST}a`;
         const name = (await machinesOf(rehearsal(), 'dbwriter')).find((one) => one.zone !== zone)?.name ?? '';
-        // The first is behind the NAT gateway, the second behind an endpoint.
+        // SNS is reached through the NAT gateway, and Secrets Manager through a VPC endpoint.
         const reached = () =>
           Promise.all(
             ['sns', 'secretsmanager'].map(async (service) => {
@@ -122,7 +125,7 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
         // Token servers fetch the signing keys through the gateway, at their first request.
         await afterwards(2);
         await tell(rehearsal(), 'lose', zone);
-        // The half minute that balancers and ring nodes have to notice it.
+        // Allow 30 s for load balancers and Cassandra nodes to detect the outage.
         await wait(30_000);
         expect(await reached()).toEqual([false, false]);
         expect(failures(await afterwards(10))).toEqual([]);
@@ -131,14 +134,14 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     );
 
     test(
-      'a zone: balancers leave it, clusters grow back in the others, and people go on there',
+      'a zone: load balancers avoid it, and services regain capacity in the other zones',
       async () => {
         const zone = `${FIRST}b`;
         await tell(rehearsal(), 'lose', zone);
         const elsewhere = async () =>
           (await rehearsal().status()).machines.filter((one) => one.region === FIRST && one.zone !== zone);
         await until(
-          'two of each',
+          'two healthy instances of each service',
           async () => {
             const well = (await elsewhere()).filter(({ health }) => health === 'healthy');
             return SERVICES.every((service) => well.filter(({ role }) => role === service).length === 2);
@@ -151,7 +154,7 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     );
 
     test(
-      'dbwriters of a region: reading and signing go on there, and nobody signs in',
+      "a region's dbwriters: reads and signing continue, but sign-ins fail",
       async () => {
         const dbwriters = await namesOf(rehearsal(), 'dbwriter');
         const outcomes = await afterwards(10, () =>
@@ -166,7 +169,7 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     );
 
     test(
-      "token servers of a region: Sync's requests are led to the other one",
+      "a region's token servers: token requests fail over to the other region",
       async () => {
         const tokenServers = await namesOf(rehearsal(), 'tokenserver');
         await Promise.all(tokenServers.map((name) => tell(rehearsal(), 'stop', name)));
@@ -178,10 +181,10 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     );
 
     test(
-      'Secrets Manager in a region: running services go on, and one that starts is started again until it is back',
+      'Secrets Manager in a region: running services continue, and a starting service restarts until it recovers',
       async () => {
         const services = (await Promise.all(SERVICES.map((role) => namesOf(rehearsal(), role)))).flat();
-        // Auto Scaling would end a machine of a cluster before that is seen.
+        // Use a log router, because Auto Scaling would replace a service instance before the restart could be observed.
         const [starting = ''] = await namesOf(rehearsal(), 'log-router');
         const unit = 'picl-idp-log-router.service';
         await without(
@@ -201,7 +204,7 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
     );
 
     test(
-      'the search domain: log lines wait, and are found when it is back',
+      'OpenSearch: log lines are queued, and indexed after recovery',
       async () => {
         const since = new Date().toISOString();
         const find = ['logs', 'find', 'loadtest', '--since', since, '--route', '/v1/account/create', '--json'];
@@ -214,13 +217,13 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
             expect(await signUp(rehearsal(), FIRST)).toBe('signed up');
           },
         );
-        await until('the line of that sign-up', async () => (await found()).includes('"webhead"'), SLOWLY);
+        await until('the log line of the sign-up', async () => (await found()).includes('"webhead"'), SLOWLY);
       },
       STEP_MS_MAX,
     );
 
     test(
-      'the primary region: its clients are led to the other one, which has its own secrets; new accounts and the search wait',
+      'the primary region: clients fail over and replica secrets work, but sign-ups and log search are unavailable',
       async () => {
         await tell(rehearsal(), 'lose', FIRST);
         await until(
@@ -248,7 +251,7 @@ export function lossCases(rehearsal: () => WholeRehearsal): void {
         await shell(rehearsal(), webhead, 'systemctl restart picl-idp-webhead');
         const heartbeat = ['curl', '--fail', '--silent', '--insecure', 'https://localhost:8443/__heartbeat__'];
         await until(
-          'a webhead that starts',
+          'the webhead to restart',
           async () => (await rehearsal().exec(webhead, ...heartbeat)).code === 0,
           SLOWLY,
         );

@@ -1,4 +1,4 @@
-/** An operator's shell in a rehearsal, with AWS's command line and the functions of the runbook. */
+/** Runs shell commands as an operator in a rehearsal, with the AWS CLI and the runbook's shell functions. */
 
 import { readFileSync } from 'node:fs';
 import { expect } from '@jest/globals';
@@ -7,7 +7,7 @@ import type { WholeRehearsal } from './rehearsal.ts';
 
 let installed: Promise<string> | undefined;
 
-/** @returns what the commands print, which must end well. */
+/** Asserts that the commands succeed, and returns their output. */
 export async function inOperatorShell(rehearsal: WholeRehearsal, commands: string): Promise<string> {
   installed ??= installAwsCommand();
   const functions = shellAfter('### Shell functions').replace('E=prod', 'E=loadtest');
@@ -17,7 +17,7 @@ export async function inOperatorShell(rehearsal: WholeRehearsal, commands: strin
   return stdout.trim();
 }
 
-/** The first block of shell after some words of a page. */
+/** Returns the first `sh` code block after the given text in a docs page. */
 export function shellAfter(words: string, page = 'docs/runbook.md'): string {
   const text = readFileSync(page, 'utf8');
   return /```sh\n(.*?)```/s.exec(text.slice(text.indexOf(words)))?.[1] ?? '';

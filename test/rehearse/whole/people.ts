@@ -1,7 +1,7 @@
 /**
- * People who use a rehearsal's service from outside, again and again, until standard input ends. Runs in the room, as a process of its own:
+ * Generates user traffic against a rehearsal until stdin closes. It runs as a separate process in the sandbox:
  *   people.ts ACCOUNTS_URL TOKENS_URL EMAIL PASSWORD
- * It prints a line when they have begun, and in the end what came of each kind of request, as JSON.
+ * It prints one line after signing in, and finally the outcomes per request type as JSON.
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
@@ -12,7 +12,7 @@ import { syncHeaders } from '../../../tools/rehearse/journey.ts';
 const [url = '', tokensUrl = '', email = '', password = ''] = process.argv.slice(2);
 const REQUEST_MS_MAX = 10_000;
 const HOUR_MS = 3_600_000;
-/** With less, these loops would be most of what two processors do. */
+/** With a shorter pause, these loops would use most of two cores. */
 const PAUSE_MS = 500;
 /** After the test's event has ended, each kind of request is tried this often until it succeeds. */
 const RECOVERY_TRIES_MAX = 10;
@@ -28,7 +28,7 @@ export interface Outcome {
   answered: number;
   /** Whether the last request succeeded. */
   isServing: boolean;
-  /** Each failure: ms since the beginning, how long it took, and what it said. */
+  /** Each failure with its start time and duration in ms, and its error message. */
   readonly failed: { readonly at: number; readonly took: number; readonly said: string; readonly kind: FailureKind }[];
 }
 
@@ -46,7 +46,7 @@ await Promise.all([
   repeat('sign-in', async () => client.destroySession((await client.login({ email, password })).sessionToken)),
   repeat('certificate', sign),
   repeat('account status', () => client.emailStatus(sessionToken)),
-  repeat('token of Sync', () => get(tokensUrl, headers)),
+  repeat('Sync token', () => get(tokensUrl, headers)),
 ]);
 process.stdout.write(JSON.stringify(outcomes));
 process.exit();
@@ -85,5 +85,5 @@ async function get(place: string, headers: Readonly<Record<string, string>> = {}
   const answer = await fetch(place, { headers, signal: AbortSignal.timeout(REQUEST_MS_MAX) });
   await answer.arrayBuffer();
   if (answer.status !== 200)
-    throw Object.assign(new Error(`${place} answers ${answer.status}`), { statusCode: answer.status });
+    throw Object.assign(new Error(`${place} returned ${answer.status}`), { statusCode: answer.status });
 }

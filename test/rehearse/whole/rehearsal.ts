@@ -1,4 +1,7 @@
-/** A rehearsal as its console shows it: one of the tests' own, or with `REHEARSAL_RUNS=1` the one that runs, which they then break. */
+/**
+ * Starts a rehearsal for tests and wraps its console. With `REHEARSAL_RUNS=1`, tests use (and disrupt) the rehearsal
+ * that is already running.
+ */
 
 import { type ChildProcess, type ChildProcessWithoutNullStreams, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,12 +9,12 @@ import { createInterface } from 'node:readline';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Status } from '../../../tools/rehearse/console/protocol.ts';
 
-/** With images that are made for the first time. */
+/** Includes building the images for the first time. */
 export const START_MS_MAX = 1_500_000;
-/** One that hangs is killed then, and all that it started ends with it. */
+/** After this timeout, the rehearsal and all its children are killed. */
 const STOP_MS_MAX = 60_000;
 const POLL_MS = 200;
-/** Of what a start says: its steps, and its end. */
+/** Matches the startup lines that announce a step or readiness. */
 const STEP = /^\d+:\d\d {2}(\$ .*|ready)$/;
 const READY = /^\d+:\d\d {2}ready$/m;
 const SAID_CHARACTERS_MAX = 8000;
@@ -25,23 +28,23 @@ export interface Ended {
 }
 
 export interface WholeRehearsal {
-  /** The folder of its templates. */
+  /** The cloud assembly directory. */
   readonly assembly: string;
-  /** The environment variables with which commands find it. */
+  /** The environment variables that select this rehearsal. */
   readonly env: NodeJS.ProcessEnv;
-  /** As `npm run rehearse -- PARAMETERS`. */
+  /** Runs `npm run rehearse -- PARAMETERS`. */
   console(...parameters: readonly string[]): Promise<Ended>;
-  /** Runs a command in a machine, or as `operator` or `client`. */
+  /** Runs a command on an instance, or as `operator` or `client`. */
   exec(place: string, ...command: readonly string[]): Promise<Ended>;
-  /** As `exec`, for a command that goes on beside a test. */
+  /** Like `exec`, but runs the command in the background. */
   begin(place: string, ...command: readonly string[]): ChildProcessWithoutNullStreams;
   status(): Promise<Status>;
   stop(): Promise<void>;
 }
 
-/** @throws Error with what the start said, when it fails */
+/** @throws Error with the startup output if the rehearsal fails to start. */
 export async function openRehearsal(environment = DEFAULT): Promise<WholeRehearsal> {
-  // A person who works on the topology has one already, and does not wait for another.
+  // Lets a developer reuse a running rehearsal instead of waiting for a new one.
   if (process.env['REHEARSAL_RUNS'] === '1' && environment === DEFAULT)
     return { ...consoleOf(process.env), assembly: 'cdk.out', stop: async () => undefined };
   return startRehearsal(environment);
@@ -63,19 +66,19 @@ function consoleOf(env: NodeJS.ProcessEnv, cwd = '.'): Omit<WholeRehearsal, 'ass
 }
 
 /**
- * @param options of `npm run rehearse`.
+ * @param options options for `npm run rehearse`.
  * @param cwd the project, or a copy of it with other environments.
- * @throws Error with what the start said, when it fails
+ * @throws Error with the startup output if the rehearsal fails to start.
  */
 export async function startRehearsal(
   environment: string,
   options: readonly string[] = [],
   cwd = '.',
 ): Promise<WholeRehearsal> {
-  // Another environment's may run beside that of the default.
+  // Other environments get their own runtime directory, so that they can run alongside the default one.
   const place = environment === DEFAULT ? {} : { PICL_IDP_REHEARSAL: `/run/picl-idp-rehearsal-${environment}` };
   const env = { ...process.env, ...place };
-  // Of these sources, whatever `cdk.out` has.
+  // Synthesize the current sources, because `cdk.out` may be stale.
   const assembly = `.build/cdk.rehearsal.${environment}.out`;
   const synth = ['--disable-warning=ExperimentalWarning', 'tools/synth.ts', '--output', assembly];
   const synthesized = await runNode(synth, { env, cwd });
@@ -88,12 +91,12 @@ export async function startRehearsal(
       said = (said + chunk).slice(-SAID_CHARACTERS_MAX);
     });
   }
-  // Minutes without a line look like a test that hangs.
+  // Show progress, so that the slow start is not mistaken for a hang.
   createInterface({ input: child.stdout }).on('line', (line) => {
     if (STEP.test(line)) process.stderr.write(`${line}\n`);
   });
   const deadline = Date.now() + START_MS_MAX;
-  // Its status would be asked for by a program, whose start costs more than a machine's.
+  // Watch the output instead of polling `status`, because each poll would start an expensive process.
   while (!READY.test(said)) {
     if (child.exitCode !== null || said.includes('FAULT') || Date.now() > deadline) {
       await stop(child);

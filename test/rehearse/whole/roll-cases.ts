@@ -1,4 +1,4 @@
-/** New releases are deployed over machines that run, while people use the service. */
+/** Tests rolling deployments under user traffic. */
 
 import { rmSync } from 'node:fs';
 import { afterAll, describe, expect, test } from '@jest/globals';
@@ -9,14 +9,14 @@ import type { WholeRehearsal } from './rehearsal.ts';
 import { failures, signUpPerson, whilePeopleUse } from './use.ts';
 
 const REGION = 'us-east-1';
-/** With the images of a release. */
+/** Includes building the release's images. */
 const ROLL_MS_MAX = 1_500_000;
 const SLOWLY = { msMax: 600_000, everyMs: 2000 };
 
 export function rollCases(rehearsal: () => WholeRehearsal): void {
   const releases: ChangedRelease[] = [];
 
-  // As operators do it: what a release breaks in one region, it does not break in the other.
+  // Deploy to one region only, as operators do, so that a bad release cannot break both.
   const deploy = (assembly: string) => rehearsal().console('deploy', '--assembly', assembly, '--region', REGION);
   const release = async (statement: string) => {
     const made = await makeChangedRelease(statement);
@@ -43,7 +43,7 @@ export function rollCases(rehearsal: () => WholeRehearsal): void {
     });
 
     test(
-      'replaces the machines a few at a time, and no request fails',
+      'replaces instances in batches without failing any request',
       async () => {
         const before = await webheads();
         const standing = await versionOf(before[0]?.name ?? '');
@@ -60,11 +60,11 @@ export function rollCases(rehearsal: () => WholeRehearsal): void {
     );
 
     test(
-      'that does not start stops at its first machine, the old ones serve on, and an operator ends it by the runbook',
+      'that fails to start stalls at the first instance, leaves the old ones serving, and can be cancelled with the runbook',
       async () => {
         const [one] = await webheads();
         const standing = await versionOf(one?.name ?? '');
-        // The check of the image starts it, too, but not as systemd does.
+        // Fail only under systemd, so that the image's own test still passes.
         const broken = await release("if (process.env['INVOCATION_ID'] !== undefined) process.exit(78);");
         const outcomes = await whilePeopleUse(rehearsal(), await signUpPerson(rehearsal()), async () => {
           const deployed = deploy(broken);
@@ -77,7 +77,7 @@ export function rollCases(rehearsal: () => WholeRehearsal): void {
           expect(await operate(stack)).toBe('UPDATE_IN_PROGRESS');
           expect(await operate('did webhead')).toMatch(/Launching a new EC2 instance/);
 
-          const [cancel = '', , cancelRefresh = ''] = commandsAfter('*End a deploy that hangs.*');
+          const [cancel = '', , cancelRefresh = ''] = commandsAfter('#### Cancel a stuck deploy');
           await operate(cancel);
           await operate(cancelRefresh);
           expect((await deployed).stderr).toMatch(/UPDATE_ROLLBACK_COMPLETE/);
@@ -91,7 +91,7 @@ export function rollCases(rehearsal: () => WholeRehearsal): void {
   });
 }
 
-/** Commands and comments of the runbook after some words, line by line. */
+/** Returns the lines of the runbook's code block after the given text, except the first line. */
 function commandsAfter(words: string): readonly string[] {
   return shellAfter(words).split('\n').slice(1);
 }

@@ -1,4 +1,4 @@
-/** People who use a rehearsal while something happens to it, as tests see them. */
+/** Runs background user traffic during a test event and evaluates its failures. */
 
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
@@ -18,11 +18,14 @@ export interface Person extends Credentials {
 export async function signUpPerson(rehearsal: WholeRehearsal, zone = 'loadtest.idp.example.org'): Promise<Person> {
   const { stdout, stderr } = await rehearsal.console('sign-up', 'us-east-1');
   const [, email, password] = /^(\S+@\S+) with the password (\S+) syncs$/m.exec(stdout) ?? [];
-  if (email === undefined || password === undefined) throw new Error(`nobody could sign up: ${stderr}`);
+  if (email === undefined || password === undefined) throw new Error(`sign-up failed: ${stderr}`);
   return { email, password, zone };
 }
 
-/** Nothing happens before they have signed in, however long a busy machine takes for that. */
+/**
+ * Generates traffic while `happens` runs. It calls `happens` only after the user has signed in, however long that
+ * takes.
+ */
 export async function whilePeopleUse(
   rehearsal: WholeRehearsal,
   { email, password, zone }: Person,
@@ -33,7 +36,7 @@ export async function whilePeopleUse(
   const people = rehearsal.begin('client', ...program, ...urls, email, password);
   const [complaints, closed] = [text(people.stderr), once(people, 'close')];
   const hasBegun = await Promise.race([once(people.stdout, 'data').then(() => true), closed.then(() => false)]);
-  if (!hasBegun) throw new Error(`nobody could sign in: ${await complaints}`);
+  if (!hasBegun) throw new Error(`sign-in failed: ${await complaints}`);
   const said = text(people.stdout);
   await happens().finally(() => people.stdin.end());
   expect(await complaints).toBe('');
@@ -41,9 +44,10 @@ export async function whilePeopleUse(
 }
 
 /**
- * What must not happen on any host: a kind of request that does not recover, a rejected request, or a broken connection.
- * With REHEARSAL_THRESHOLDS=true, timeouts and 503s count too.
- * @param options.exceptInFlight an instance was killed, which breaks its connections. The threshold is then one failure per kind.
+ * Returns the failures that are unacceptable on any host: request types that do not recover, rejected requests and
+ * broken connections. With REHEARSAL_THRESHOLDS=true, timeouts and 503s also count.
+ * @param options.exceptInFlight set if an instance was killed, which breaks its connections. The threshold is then one
+ * failure per request type.
  */
 export function failures(outcomes: Outcomes, { exceptInFlight = false } = {}): readonly string[] {
   return Object.entries(outcomes).flatMap(([request, { isServing, failed }]) => [

@@ -1,4 +1,5 @@
-// Jest's first step of a run: what is started for the whole run, by whichever worker, belongs to this process and ends with it.
+// Jest's global setup. It publishes this PID so that shared servers started by any worker exit with the run, and
+// precompiles the sources.
 
 const { transformAll } = require('../esbuild-transform.cjs');
 

@@ -1,21 +1,24 @@
-/** Tests that need a ring, or one ring node, on machines that can run it; elsewhere they are skipped, and one line of the whole run says why. */
+/**
+ * `describe` variants for tests that need Cassandra. On a host that cannot run it, they skip and print the reason once
+ * per run.
+ */
 
 import { describe } from '@jest/globals';
 import { missingForCassandra } from '../../../tools/cassandra/jars.ts';
 import { missingForRing } from '../../../tools/prove/ring/missing-for-ring.ts';
 import { claimRunFolder } from '../../../tools/prove/ring/use-ring.ts';
 
-/** `describe` of tests that need a ring. */
+/** For tests that need a Cassandra cluster. */
 export const describeRing = describeUnlessMissing(process.env['PICL_IDP_RING'] === undefined ? missingForRing() : []);
 
-/** `describe` of tests that start a ring node by itself. */
+/** For tests that start a standalone Cassandra node. */
 export const describeRingNode = describeUnlessMissing(missingForCassandra());
 
 function describeUnlessMissing(missing: readonly string[]): typeof describe {
-  // CI must be able to run it, so that nothing is left unproven there: then what is missing shows as the reason of a failure.
+  // Never skip in CI, so that a missing requirement fails the run.
   if (missing.length === 0 || process.env['CI'] === 'true') return describe;
   if (claimRunFolder().isNew) {
-    process.stderr.write(`NOT PROVEN: nothing ran on a real ring, for this machine lacks ${missing.join('; ')}\n`);
+    process.stderr.write(`NOT PROVEN: Cassandra tests were skipped because this host lacks ${missing.join('; ')}\n`);
   }
   return describe.skip as typeof describe;
 }

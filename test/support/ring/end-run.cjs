@@ -1,4 +1,5 @@
-// Jest's last step of a run: the ring and the search that tests of it started end, and are waited for. If this is never reached, it ends all the same.
+// Jest's global teardown. It stops the shared Cassandra cluster and OpenSearch and waits for them. They also exit by
+// themselves if Jest is killed.
 
 const { readFileSync, readdirSync, existsSync, rmSync } = require('node:fs');
 const { tmpdir } = require('node:os');
@@ -16,7 +17,7 @@ module.exports = async () => {
 
 async function end(folder) {
   const supervisor = join(folder, 'supervisor.pid');
-  // A machine that cannot run a ring has the folder, and no supervisor.
+  // A host that cannot run Cassandra has the directory but no supervisor.
   if (!existsSync(supervisor)) return rmSync(folder, { recursive: true, force: true });
   try {
     process.kill(Number(readFileSync(supervisor, 'utf8')), 'SIGTERM');

@@ -1,16 +1,19 @@
-/** Reads what a ring node keeps of a table on disk, as it lies there: names, numbers and texts, unpacked and in no order. */
+/** Decompresses a Cassandra SSTable data file, so that tests can search the raw bytes that are stored on disk. */
 
 import { readFile } from 'node:fs/promises';
 
-/** In front of each chunk that LZ4 packed, its length as it was; behind each chunk, packed or not, its check sum. */
+/** A compressed chunk starts with its uncompressed length. Every chunk ends with a checksum. */
 const LENGTH_BYTES = 4;
 const CHECK_SUM_BYTES = 4;
-/** The lengths of LZ4's sequences: four bits, which 15 continues by further bytes, which 255 continues. */
+/** An LZ4 length has four bits. The value 15 means that extension bytes follow, until one is below 255. */
 const CONTINUED = 15;
 const FURTHER = 255;
 const SHORTEST_MATCH = 4;
 
-/** @param file ends with `-Data.db`, and has its `-CompressionInfo.db` beside it. @throws RangeError when it is none of LZ4's. */
+/**
+ * @param file a `-Data.db` file with its `-CompressionInfo.db` in the same directory.
+ * @throws RangeError if the compressor is not LZ4.
+ */
 export async function readTableFile(file: string): Promise<Buffer> {
   const [data, information] = await Promise.all([
     readFile(file),
@@ -36,7 +39,7 @@ function chunksOf(information: Buffer): { readonly packedBytesMax: number; reado
     return information.readInt32BE(at - 4);
   };
   const compressor = readText();
-  if (compressor !== 'LZ4Compressor') throw new RangeError(`a table file must be packed by LZ4, got ${compressor}`);
+  if (compressor !== 'LZ4Compressor') throw new RangeError(`expected an LZ4-compressed SSTable, got ${compressor}`);
   for (let options = readInt(); options > 0; options -= 1) [readText(), readText()];
   readInt();
   const packedBytesMax = readInt();
@@ -46,7 +49,7 @@ function chunksOf(information: Buffer): { readonly packedBytesMax: number; reado
   return { packedBytesMax, offsets };
 }
 
-/** A block of LZ4: sequences of bytes as they are, each followed by a copy of what was written before. */
+/** Decodes an LZ4 block, in which each sequence has literals followed by a back-reference. */
 function unpack(chunk: Buffer): Buffer {
   const unpacked = Buffer.alloc(chunk.readInt32LE(0));
   let [from, to] = [LENGTH_BYTES, 0];
@@ -63,7 +66,7 @@ function unpack(chunk: Buffer): Buffer {
     if (from >= chunk.length) break;
     const distance = chunk.readUInt16LE(from);
     from += 2;
-    // Byte by byte: a copy may reach into what it writes itself.
+    // Copy byte by byte, because a match can overlap its own output.
     for (let left = readLength(token & CONTINUED) + SHORTEST_MATCH; left > 0; left -= 1, to += 1)
       unpacked[to] = unpacked[to - distance] ?? 0;
   }

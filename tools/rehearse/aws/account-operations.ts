@@ -1,4 +1,6 @@
-/** What an account says of itself, where moto has nothing or another account's facts. */
+/**
+ * Emulates account-level APIs (quotas, zones, caller identity) that moto lacks or that return another account's data.
+ */
 
 import { items, members, type TemplateValue } from '../../../operator/assembly.ts';
 import type { World } from '../world.ts';
@@ -6,7 +8,7 @@ import { text, texts } from './call.ts';
 import type { Operations } from './front.ts';
 import { zonesOf } from './zones.ts';
 
-/** Quotas of an account that asked for enough, by code: AWS's name, and a value above what any of our environments takes. */
+/** Quota name and value by quota code. The values exceed what any of our environments needs. */
 const QUOTAS: Readonly<Record<string, readonly [string, number]>> = {
   'L-1216C47A': ['Running On-Demand Standard (A, C, D, H, I, M, R, T, Z) instances', 1024],
   'L-0263D0A3': ['EC2-VPC Elastic IPs', 20],
@@ -24,7 +26,7 @@ export function accountOperations({ account, registry }: Pick<World, 'account' |
       const componentVersionList = registry
         .ofType('AWS::ImageBuilder::Component')
         .filter(({ stack, declared }) => stack.region === region && wanted.includes(declared['Name'] ?? ''))
-        // The ARN of a version is that of its first build without the build.
+        // A version ARN is the build ARN without the build number.
         .map(({ physicalId, declared }) => ({ name: String(declared['Name']), arn: physicalId.replace(/\/\d+$/, '') }));
       return { componentVersionList };
     },
@@ -49,7 +51,8 @@ export function accountOperations({ account, registry }: Pick<World, 'account' |
       EnforcementStatus: 'HEALTHY',
       SendQuota: { Max24HourSend: 50_000, MaxSendRate: 14, SentLast24Hours: 0 },
     }),
-    // Moto has some of the images that others published, and refuses to have more. A rehearsal makes its own images and needs none of them.
+    // Moto has a fixed set of public AMI parameters and rejects additions. A rehearsal builds its own images, so a
+    // placeholder is enough.
     'ssm:GetParameters': (call) => {
       const names = texts(call, 'Names');
       if (names.length === 0 || !names.every((name) => name.startsWith(PUBLISHED_IMAGES))) return undefined;

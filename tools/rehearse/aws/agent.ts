@@ -1,9 +1,12 @@
-/** Systems Manager's agent of each machine: there only if the machine reaches the service, and its role lets it. */
+/**
+ * Emulates the SSM Agent, which is online only if its instance can reach Systems Manager and has the required
+ * permissions.
+ */
 
 import type { Machine, Machines } from '../world.ts';
 import type { Rights } from './rights.ts';
 
-/** What the agent calls on its own to be there, on Run Command and on sessions. */
+/** IAM actions that the agent needs for registration, Run Command and sessions. */
 const ACTIONS = [
   'ssm:UpdateInstanceInformation',
   'ssmmessages:CreateControlChannel',
@@ -12,37 +15,39 @@ const ACTIONS = [
   'ssmmessages:OpenDataChannel',
 ];
 const CONNECT_SECONDS_MAX = 3;
-/** Long enough for many commands in a row, short enough that a lost way is noticed. */
+/**
+ * How long a successful connectivity check is cached. It covers a series of commands, but still detects a lost route.
+ */
 const REACHED_MS = 30_000;
 
 export interface Agents {
-  /** Why AWS would not know the machine; undefined when its agent is there. */
+  /** Returns the reason why the instance's agent is offline, or undefined if it is online. */
   absence(machine: Machine): Promise<string | undefined>;
 }
 
-/** @param say is told why a machine is not there, which AWS never says. */
+/** @param say receives the reason why an agent is offline, which AWS does not report. */
 export function createAgents(
   machines: Pick<Machines, 'run'>,
   { rights, say }: { readonly rights: Rights; readonly say: (line: string) => void },
 ): Agents {
-  /** Until when a machine needs not be asked again, by instance id. ms since the epoch */
+  /** Expiry of the last successful connectivity check by instance ID, in ms since the epoch. */
   const reachedUntil = new Map<string, number>();
   const findAbsence = async (machine: Machine): Promise<string | undefined> => {
     const missing = await rights.missing(machine, ACTIONS);
     if (missing.length > 0) return `its role ${machine.roleName} lacks ${missing.join(', ')}`;
     if ((reachedUntil.get(machine.instanceId) ?? 0) > Date.now()) return undefined;
     const unreached = await unreachedServices(machines, machine);
-    // Agents of today need one way for messages, and take the older one where the other is not there.
+    // Current agents need only one messaging endpoint: they fall back from ssmmessages to ec2messages.
     if (!unreached.includes('ssm') && unreached.length < 2) {
       reachedUntil.set(machine.instanceId, Date.now() + REACHED_MS);
       return undefined;
     }
-    return `it does not reach port 443 of ${unreached.map((service) => hostOf(service, machine)).join(', ')}`;
+    return `it cannot reach port 443 of ${unreached.map((service) => hostOf(service, machine)).join(', ')}`;
   };
   return {
     absence: async (machine) => {
       const why = await findAbsence(machine).catch((error: unknown) => String(error));
-      if (why !== undefined) say(`Systems Manager does not know ${machine.name}: ${why}`);
+      if (why !== undefined) say(`${machine.name} is not registered with Systems Manager: ${why}`);
       return why;
     },
   };
@@ -52,7 +57,7 @@ function hostOf(service: string, { region }: Machine): string {
   return `${service}.${region}.amazonaws.com`;
 }
 
-/** One TCP connection to each, from inside of the machine: names, routes and rules must all be right. */
+/** Opens a TCP connection to each endpoint from the instance, which exercises DNS, routes and security groups. */
 async function unreachedServices(machines: Pick<Machines, 'run'>, machine: Machine): Promise<readonly string[]> {
   const attempts = ['ssm', 'ssmmessages', 'ec2messages'].map((service) => {
     const open = `exec 3<>/dev/tcp/${hostOf(service, machine)}/443`;

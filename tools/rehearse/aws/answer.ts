@@ -1,4 +1,4 @@
-/** Answers and errors as each of AWS's protocols writes them. */
+/** Serializes responses and errors in each AWS wire protocol. */
 
 import { randomUUID } from 'node:crypto';
 import type { AwsCall } from './call.ts';
@@ -9,7 +9,7 @@ export interface Answer {
   readonly body: string;
 }
 
-/** A value of an answer. In XML, a list is an element for each of its items. What is undefined is left out. */
+/** A value in a response. In XML, an array becomes one element per item. Undefined values are omitted. */
 export type AnswerValue =
   | string
   | number
@@ -18,7 +18,7 @@ export type AnswerValue =
   | readonly AnswerValue[]
   | { readonly [name: string]: AnswerValue };
 
-/** What AWS answers with an error. */
+/** An error that is returned to the caller as an AWS error response. */
 export class AwsRefusal extends Error {
   readonly code: string;
   readonly status: number;
@@ -39,7 +39,7 @@ const NAMESPACES: Readonly<Record<string, string>> = {
 const JSON_TYPE = 'application/x-amz-json-1.1';
 const XML_TYPE = 'text/xml;charset=utf-8';
 
-/** @param value of an operation's output, under the names of its protocol. */
+/** @param value the operation's output, with the field names of its wire protocol. */
 export function answerWith({ protocol, operation, service }: AwsCall, value: AnswerValue): Answer {
   if (protocol === 'json' || protocol === 'rest-json') {
     const type = protocol === 'json' ? JSON_TYPE : 'application/json';

@@ -1,4 +1,6 @@
-/** AWS as a rehearsal's machines and operators find it: instance metadata, and the APIs in front of moto. */
+/**
+ * Starts the emulated AWS endpoints of a rehearsal: the instance metadata service and the API proxy in front of moto.
+ */
 
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -23,27 +25,30 @@ const HTTP_PORT = 80;
 const HTTPS_PORT = 443;
 
 export interface AwsParts {
-  /** Read at each request, so that machines may come and go, and be there later than this. */
+  /** Read on every request, because instances launch and terminate after the server has started. */
   readonly machines: Pick<Machines, 'running' | 'run'>;
   readonly balancers: Pick<Balancers, 'health'>;
   readonly deployment: Deployment;
-  /** @default - moto answers, which has none */
+  /** @default - requests go to moto, which does not implement instance refreshes */
   readonly refreshes?: Refreshes;
-  /** Of services that have something beside moto. @default - none */
+  /** Additional handlers for services that are emulated outside moto. @default - none */
   readonly operations?: Operations;
-  /** Is told of each call once it is answered: a machine may have attached a volume, an operator raised a group. */
+  /**
+   * Called after each API call, so that the rehearsal can react to changes such as an attached volume or a resized
+   * group.
+   */
   readonly onCall?: (call: SeenCall) => void;
-  /** Says what AWS would leave unsaid. @default - writes lines to standard error */
+  /** Logs diagnostics that AWS would not report. @default - writes to stderr */
   readonly say?: (line: string) => void;
 }
 
 export interface Aws extends Pick<CallLog, 'calls' | 'refused'> {
-  /** For operators' commands, as AWS_ENDPOINT_URL. */
+  /** The AWS_ENDPOINT_URL for operator commands. */
   readonly url: string;
   close(): Promise<void>;
 }
 
-/** Serves at the addresses of `INTERNET`, which the room must have. */
+/** Listens on the `INTERNET` addresses, which must already be configured in the sandbox. */
 export async function openAws(world: World, parts: AwsParts): Promise<Aws> {
   const log = createCallLog(parts.onCall);
   const mailboxes = await openMailboxes();
@@ -66,7 +71,7 @@ export async function openAws(world: World, parts: AwsParts): Promise<Aws> {
   };
 }
 
-/** What answers at the front. */
+/** Builds the operation handlers and the IAM check for the API proxy. */
 export function frontParts(world: World, parts: AwsParts, log: CallLog): FrontParts {
   const { machines, balancers, deployment, refreshes, say = console.error } = parts;
   const rights = createRights(world, say);

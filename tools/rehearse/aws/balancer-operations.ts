@@ -1,4 +1,4 @@
-/** What load balancers say of their targets. Moto calls every target healthy. */
+/** Implements DescribeTargetHealth from real health checks, because moto reports every target as healthy. */
 
 import type { Balancers, TargetHealth } from '../world.ts';
 import { text } from './call.ts';
@@ -16,7 +16,7 @@ export function balancerOperations({ health }: Pick<Balancers, 'health'>): Opera
     'elasticloadbalancing:DescribeTargetHealth': (call) => {
       const arn = text(call, 'TargetGroupArn');
       const known = health().filter(({ targetGroupArn }) => targetGroupArn === arn);
-      // A group that no balancer has, or none that exists: moto knows which.
+      // The target group is unused or does not exist. Moto handles both cases.
       if (known.length === 0) return undefined;
       const wanted = Object.entries(call.parameters).flatMap(([name, value]) =>
         /^Targets\.member\.\d+\.Id$/.test(name) ? [value] : [],

@@ -1,9 +1,9 @@
-/** The calls that machines and people made, for tests and the console. */
+/** Records the AWS API calls of instances and operators, for tests and the console. */
 
 import type { Machine } from '../world.ts';
 import type { AwsCall } from './call.ts';
 
-/** Enough for the start of all machines; the oldest go first. */
+/** Enough to cover the boot of all instances. The oldest calls are dropped first. */
 const CALLS_MAX = 20_000;
 const REFUSED_MAX = 1000;
 
@@ -13,22 +13,22 @@ export interface SeenCall {
   readonly service: string;
   readonly region: string;
   readonly operation: string;
-  /** The name of the machine that signed; `operator` for everybody else. */
+  /** The name of the instance that signed the request, or `operator` for any other caller. */
   readonly caller: string;
-  /** Of the answer, as HTTP has it; 0 when there was none. */
+  /** The HTTP status of the response, or 0 if none was sent. */
   readonly status: number;
-  /** What the caller may not do, when it was refused for want of a right. */
+  /** The access-denied message, if the call was denied. */
   readonly refusal?: string;
 }
 
 export interface CallLog {
   readonly calls: readonly SeenCall[];
-  /** Calls that a role or an endpoint does not allow: each is a right that is missing, or a call too many. */
+  /** Calls denied by a role or VPC endpoint policy. Each indicates a missing permission or an unnecessary call. */
   readonly refused: readonly SeenCall[];
   add(call: SeenCall): void;
 }
 
-/** @param onCall is told of each call once it is answered. */
+/** @param onCall called after each API call has completed. */
 export function createCallLog(onCall: (call: SeenCall) => void = () => undefined): CallLog {
   const calls: SeenCall[] = [];
   const refused: SeenCall[] = [];
@@ -53,6 +53,6 @@ export function seenCall(
 
 function keep(list: SeenCall[], call: SeenCall, itemsMax: number): void {
   list.push(call);
-  // In one step for many, since each moves the whole list.
+  // Trim in batches, because each splice shifts the whole array.
   if (list.length > itemsMax * 1.1) list.splice(0, list.length - itemsMax);
 }

@@ -1,32 +1,32 @@
-/** What a request asks of AWS: the service, the operation and its parameters, in whichever protocol the service has. */
+/** Parses an HTTP request in any AWS wire protocol into its service, operation and parameters. */
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { gunzipSync } from 'node:zlib';
 
-/** How a service is asked and how it answers. */
+/** The wire protocol of a service. */
 export type Protocol = 'ec2' | 'query' | 'json' | 'rest-json' | 'rest-xml';
 
 export interface AwsRequest {
   readonly method: string;
-  /** Path and query, as the request's first line has them. */
+  /** Path and query string from the request line. */
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
 }
 
 export interface AwsCall {
-  /** The name for which requests are signed, such as `secretsmanager` or `ses`; empty for a request without a signature. */
+  /** The SigV4 signing name, such as `secretsmanager` or `ses`. Empty for an unsigned request. */
   readonly service: string;
   readonly region: string;
-  /** For example GetSecretValue. Where nothing says it: method and path. */
+  /** For example GetSecretValue. Falls back to the method and path if the operation is unknown. */
   readonly operation: string;
   readonly protocol: Protocol;
-  /** As JSON has them; of a form, each value under its whole name, such as `Targets.member.1.Id`. */
+  /** The parsed JSON body, or form fields under their full names, such as `Targets.member.1.Id`. */
   readonly parameters: Readonly<Record<string, unknown>>;
-  /** The access key of whoever signed. */
+  /** The access key that signed the request. */
   readonly accessKeyId: string | undefined;
   readonly method: string;
-  /** Without the query. */
+  /** Excludes the query string. */
   readonly path: string;
   readonly host: string;
 }
@@ -35,7 +35,7 @@ const BODY_BYTES_MAX = 2 ** 26;
 const CREDENTIAL = /Credential=([^/,\s]+)\/\d{8}\/([^/,\s]+)\/([^/,\s]+)\/aws4_request/;
 const REST_JSON = ['ses', 'backup', 'imagebuilder', 'scheduler', 'es'];
 
-/** Operations whose services are asked by method and path: those that machines and operators need told apart. */
+/** Maps method and path to an operation name, for the REST operations that the rehearsal handles itself. */
 const OPERATIONS: Readonly<Record<string, readonly (readonly [RegExp, string])[]>> = {
   backup: [[/^GET \/account-settings$/, 'DescribeRegionSettings']],
   imagebuilder: [[/^POST \/ListComponents$/, 'ListComponents']],
@@ -47,7 +47,7 @@ const OPERATIONS: Readonly<Record<string, readonly (readonly [RegExp, string])[]
 
 export function readCall(request: AwsRequest): AwsCall {
   const { method, headers } = request;
-  // Whatever a path is, even `//`, it is one of this host.
+  // Concatenate, so that a path that starts with `//` is not parsed as a host.
   const url = new URL(`http://aws/${request.url.replace(/^\//, '')}`);
   const scope = headers.authorization ?? `Credential=${url.searchParams.get('X-Amz-Credential') ?? ''}`;
   const [, accessKeyId, region = '', service = ''] = CREDENTIAL.exec(scope) ?? [];
@@ -80,13 +80,13 @@ function formOf(headers: IncomingHttpHeaders, body: Buffer): URLSearchParams | u
   return isForm ? new URLSearchParams(unpacked(headers, body)) : undefined;
 }
 
-/** The SDK compresses long lists of metrics. */
+/** Decompresses the body if necessary. The SDK gzips large metric batches. */
 function unpacked(headers: IncomingHttpHeaders, body: Buffer): string {
   const isPacked = headers['content-encoding'] === 'gzip';
   return (isPacked ? gunzipSync(body, { maxOutputLength: BODY_BYTES_MAX }) : body).toString();
 }
 
-/** Anything but an object has no parameters for us; the service itself says what is wrong with it. */
+/** Returns no parameters unless the body is a JSON object. The service reports malformed bodies. */
 function jsonOf(text: string): Readonly<Record<string, unknown>> {
   try {
     const value: unknown = JSON.parse(text);
@@ -96,13 +96,13 @@ function jsonOf(text: string): Readonly<Record<string, unknown>> {
   }
 }
 
-/** A parameter that is text; undefined when it is not there. */
+/** Returns a parameter as a string, or undefined if it is missing. */
 export function text({ parameters }: Pick<AwsCall, 'parameters'>, name: string): string | undefined {
   const value = parameters[name];
   return value === undefined || value === null ? undefined : String(value);
 }
 
-/** A list of texts, which forms have as `Name.1` or `Name.member.1`. */
+/** Returns a string list parameter. Forms encode its items as `Name.1` or `Name.member.1`. */
 export function texts({ parameters }: Pick<AwsCall, 'parameters'>, name: string): readonly string[] {
   const value = parameters[name];
   if (Array.isArray(value)) return value.map(String);

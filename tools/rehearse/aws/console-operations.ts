@@ -1,13 +1,13 @@
-/** The console of a machine: on AWS, the screen on which it starts. */
+/** Emulates EC2 GetConsoleOutput, which returns an instance's boot messages. */
 
 import type { Machines } from '../world.ts';
 import { text } from './call.ts';
 import type { Operations } from './front.ts';
 
 const READ_SECONDS_MAX = 10;
-/** AWS keeps as much of it. */
+/** The amount of console output that AWS retains. */
 const BYTES_MAX = 65_536;
-/** What systemd itself says goes there. The lines of services do not. */
+/** The console shows systemd's own messages, but not service logs. */
 const READ = `journalctl --boot --no-pager --output=short-iso _PID=1 | tail --bytes=${BYTES_MAX}`;
 
 export function consoleOperations(machines: Pick<Machines, 'running' | 'run'>): Operations {

@@ -1,4 +1,6 @@
-/** Credentials of machines: the access key names the instance, so that whoever reads a signed request knows the machine. */
+/**
+ * Fake instance credentials. The access key ID encodes the instance ID, so a signed request identifies its instance.
+ */
 
 import type { Machine } from '../world.ts';
 
@@ -12,7 +14,7 @@ export interface MachineCredentials {
   readonly Expiration: string;
 }
 
-/** Nobody checks signatures here, so that the secret needs not be one. */
+/** Signatures are not verified, so the secret key can be predictable. */
 export function credentialsOf({ instanceId }: Pick<Machine, 'instanceId'>, now: number): MachineCredentials {
   return {
     AccessKeyId: accessKeyOf(instanceId),
@@ -22,12 +24,12 @@ export function credentialsOf({ instanceId }: Pick<Machine, 'instanceId'>, now: 
   };
 }
 
-/** The machine that signed with an access key; undefined for the keys of people. */
+/** Returns the instance that owns an access key, or undefined for an operator's key. */
 export function signerAmong(machines: readonly Machine[], accessKeyId: string | undefined): Machine | undefined {
   return machines.find(({ instanceId }) => accessKeyOf(instanceId) === accessKeyId);
 }
 
-/** As AWS's metadata writes times. */
+/** Formats a timestamp as the instance metadata service does. */
 export function secondsOf(milliseconds: number): string {
   return `${new Date(milliseconds).toISOString().slice(0, 19)}Z`;
 }

@@ -1,9 +1,11 @@
-/** The stacks of a rehearsal, as CloudFormation would know them. Resources and their physical ids are in the registry. */
+/**
+ * Types for the CloudFormation state of a rehearsal's stacks. The registry holds the resources and their physical IDs.
+ */
 
 export interface StackEvent {
   /** ms since the epoch */
   readonly at: number;
-  /** The stack's own name where it is about the stack itself. */
+  /** The stack name, for an event about the stack itself. */
   readonly logicalId: string;
   readonly physicalId: string;
   /** For example AWS::EC2::Volume. */
@@ -22,32 +24,35 @@ export interface StackOutput {
 export interface DeployedStack {
   readonly name: string;
   readonly region: string;
-  /** The ARN, another one for each time that the stack is made. */
+  /** The stack ARN, which changes when the stack is recreated. */
   readonly id: string;
-  /** For example CREATE_COMPLETE; a stack that is gone is DELETE_COMPLETE. */
+  /** For example CREATE_COMPLETE. A deleted stack has DELETE_COMPLETE. */
   readonly status: string;
   readonly reason?: string;
   /** ms since the epoch */
   readonly createdAt: number;
   readonly outputs: readonly StackOutput[];
-  /** The oldest first. */
+  /** Oldest first. */
   readonly events: readonly StackEvent[];
 }
 
 export interface Deployment {
-  /** Those that are gone, too, for as long as somebody may ask for one by its id. */
+  /** Includes deleted stacks, which can still be looked up by ID. */
   readonly stacks: readonly DeployedStack[];
   /**
-   * Begins to delete a stack, and does not wait for its end. While another stack imports an export of it, it stays as it is, and `reason` says so:
-   * so does CloudFormation, which accepts the request.
-   * @throws Error when the request itself is refused, as for a stack with termination protection.
+   * Starts deleting a stack and returns without waiting. If another stack imports one of its exports, the request is
+   * accepted as in CloudFormation, but the stack remains and `reason` explains why.
+   * @throws Error if the request is rejected, for example because of termination protection.
    */
   delete(stack: DeployedStack): Promise<void>;
   /**
-   * Has a stack go back to what it was as soon as its present steps have ended, which an instance refresh does when somebody cancels it.
-   * @throws Error when it is not being updated
+   * Rolls back an update once its current steps finish. An instance refresh finishes when it is cancelled.
+   * @throws Error if no update is in progress.
    */
   cancelUpdate(stack: DeployedStack): Promise<void>;
-  /** Tries once more to go back, and does not wait for its end. @throws Error unless the way back has failed */
+  /**
+   * Retries a failed rollback and returns without waiting.
+   * @throws Error if the stack has no failed rollback.
+   */
   continueRollback(stack: DeployedStack): Promise<void>;
 }

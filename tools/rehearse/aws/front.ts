@@ -1,4 +1,7 @@
-/** What stands in front of moto: it knows who calls, answers what moto lacks, and hands on all else as it came. */
+/**
+ * A proxy in front of moto. It authorizes the caller, handles the operations that moto lacks, and forwards all other
+ * requests unchanged.
+ */
 
 import {
   createServer,
@@ -16,26 +19,32 @@ import { type AwsCall, readCall } from './call.ts';
 import { type CallLog, seenCall } from './call-log.ts';
 import { signerAmong } from './credentials.ts';
 
-/** Answers an operation under the names of its protocol; undefined leaves it to moto. @throws AwsRefusal */
+/**
+ * Handles one API operation. Returns the output with wire protocol field names, or undefined to forward the request to
+ * moto.
+ * @throws AwsRefusal
+ */
 export type Operation = (
   call: AwsCall,
   caller: Machine | undefined,
 ) => Promise<AnswerValue | undefined> | AnswerValue | undefined;
 
-/** By service and operation, such as `ssm:SendCommand`. */
+/** Handlers keyed by service and operation, such as `ssm:SendCommand`. */
 export type Operations = Readonly<Record<string, Operation>>;
 
 export interface FrontParts {
   readonly motoUrl: string;
   readonly machines: Pick<Machines, 'running'>;
   readonly operations: Operations;
-  /** Says why a machine may not do what it asks for; undefined when it may. `address` is the one that the request came from. */
+  /**
+   * Returns the access-denied message, or undefined if the call is allowed. `address` is the request's source address.
+   */
   readonly refusalOf: (call: AwsCall, machine: Machine, address: string) => Promise<string | undefined>;
   readonly log: CallLog;
 }
 
 const BODY_BYTES_MAX = 2 ** 26;
-/** They are about one connection, and there are two. */
+/** Hop-by-hop headers, which a proxy must not forward. */
 const HOP_HEADERS = ['connection', 'keep-alive', 'transfer-encoding', 'expect'];
 const AWS_NAME = /^[a-z0-9.-]+\.(amazonaws\.com|api\.aws)$/;
 
@@ -43,7 +52,7 @@ export function createFront(parts: FrontParts): Server {
   return createServer(listenerOf(parts));
 }
 
-/** @param authority certifies whatever name of AWS a client asks for. */
+/** @param authority issues a certificate for any AWS host name that a client requests through SNI. */
 export function createTlsFront(parts: FrontParts, authority: Authority): TlsServer {
   const contexts = new Map<string, Promise<SecureContext>>();
   const contextFor = async (name: string) => {
@@ -52,7 +61,7 @@ export function createTlsFront(parts: FrontParts, authority: Authority): TlsServ
   };
   const options = {
     SNICallback: (name: string, done: (error: Error | null, context?: SecureContext) => void) => {
-      if (!AWS_NAME.test(name)) return done(new Error(`${name} is no name of AWS`));
+      if (!AWS_NAME.test(name)) return done(new Error(`${name} is not an AWS host name`));
       const context = contexts.get(name) ?? contextFor(name);
       contexts.set(name, context);
       context.then((one) => done(null, one), done);
@@ -64,7 +73,7 @@ export function createTlsFront(parts: FrontParts, authority: Authority): TlsServ
 function listenerOf(parts: FrontParts): RequestListener {
   return (request, response) => {
     respond(parts, request, response).catch((error: unknown) => {
-      // Moto ended, or the request is none that AWS would read.
+      // Moto has exited, or the request is malformed.
       if (!response.headersSent) response.writeHead(500, { 'content-type': 'text/plain' });
       response.end(`the rehearsal failed: ${error instanceof Error ? error.message : String(error)}`);
     });
@@ -93,7 +102,7 @@ async function bodyOf(request: IncomingMessage): Promise<Buffer> {
   let bytes = 0;
   for await (const chunk of request) {
     bytes += chunk.length;
-    if (bytes > BODY_BYTES_MAX) throw new RangeError(`a request has at most ${BODY_BYTES_MAX} bytes`);
+    if (bytes > BODY_BYTES_MAX) throw new RangeError(`the request body exceeds ${BODY_BYTES_MAX} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);
@@ -114,7 +123,7 @@ async function ownAnswer(
   }
 }
 
-/** What a policy does not allow has a code of its own in some protocols and services. */
+/** Protocols and services whose access-denied error code is not `AccessDenied`. */
 const REFUSED_CODES: Readonly<Record<string, string>> = {
   ec2: 'UnauthorizedOperation',
   json: 'AccessDeniedException',
@@ -127,7 +136,7 @@ function refusedAnswer(call: AwsCall, refusal: string): Answer {
   return answerWithError(call, new AwsRefusal(code, refusal, call.protocol === 'json' ? 400 : 403));
 }
 
-/** @returns the status of moto's answer; 0 when the caller did not wait for it. */
+/** @returns the status of moto's response, or 0 if the client disconnected first. */
 function handOn(
   motoUrl: string,
   { request, response, body }: { request: IncomingMessage; response: ServerResponse; body: Buffer },
@@ -145,7 +154,7 @@ function handOn(
       if (!response.headersSent) response.writeHead(502);
       response.end();
     });
-    // Whoever polls a queue may go away before there is a message.
+    // A client that long-polls a queue may disconnect before a message arrives.
     response.once('close', () => {
       outgoing.destroy();
       resolve(status);

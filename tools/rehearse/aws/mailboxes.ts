@@ -1,4 +1,4 @@
-/** Where mails arrive that AWS sends: mailboxes as those of the mail sink, which environments have that send no mail. */
+/** Captures email sent through emulated SES and serves it with the mail sink's HTTP interface. */
 
 import { createHash } from 'node:crypto';
 import { createHttpSink, SINK_STYLE } from '../../../app/mail/sink/http.ts';
@@ -12,12 +12,15 @@ import type { Operations } from './front.ts';
 const HTTP_PORT = 80;
 
 export interface MailboxServer {
-  /** Of Amazon SES: takes a copy of each mail, and leaves the answer to moto, which knows whose mails are refused. */
+  /**
+   * The SES handler. It stores a copy of each email, then forwards the call to moto, which accepts or rejects the
+   * sender.
+   */
   readonly operations: Operations;
   close(): Promise<void>;
 }
 
-/** Serves at the address of `INTERNET`, which the room must have. */
+/** Listens on `INTERNET.mailboxes`, which must already be configured in the sandbox. */
 export async function openMailboxes(): Promise<MailboxServer> {
   const mailboxes = createMailboxes(Date.now);
   const log = createLogger({ service: 'mailboxes', level: 'warn' });

@@ -1,4 +1,4 @@
-/** What a machine's instance metadata holds: a value for each path. */
+/** Builds the instance metadata of an instance as a map from path to value. */
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { type Link, type Machine, publicAddressOfLink } from '../world.ts';
@@ -12,10 +12,10 @@ export interface MetadataFacts {
   readonly now: number;
 }
 
-/** Architectures of Node, as EC2 calls them. */
+/** Maps Node architecture names to EC2 names. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'x86_64', arm64: 'arm64' };
 
-/** Values by path, such as `meta-data/placement/region`. Folders are the beginnings of paths. */
+/** Returns values by path, such as `meta-data/placement/region`. Directories exist only as path prefixes. */
 export function metadataValues(machine: Machine, facts: MetadataFacts): ReadonlyMap<string, string> {
   const { instanceId, region, zone, userData, links } = machine;
   const [first] = links;
@@ -101,7 +101,10 @@ function textOf(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }
 
-/** A value, or what a folder holds, one name a line and folders with a slash; undefined for a path that is neither. */
+/**
+ * Returns a value or a directory listing (one name per line, subdirectories with a trailing slash). Returns undefined
+ * for an unknown path.
+ */
 export function readPath(values: ReadonlyMap<string, string>, path: string): string | undefined {
   const own = values.get(path);
   if (own !== undefined) return own;

@@ -1,4 +1,6 @@
-/** The instance metadata service, version 2 alone, for all machines: it knows who asks by the address. */
+/**
+ * Emulates the instance metadata service (IMDSv2 only). One server identifies all instances by their source address.
+ */
 
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage } from 'node:http';
@@ -9,10 +11,10 @@ import { metadataValues, readPath } from './metadata-values.ts';
 const TOKEN_SECONDS_MAX = 21_600;
 const TTL_HEADER = 'x-aws-ec2-metadata-token-ttl-seconds';
 const TOKEN_HEADER = 'x-aws-ec2-metadata-token';
-/** A version of the service is a date, and `latest` is the last one. */
+/** Matches the API version prefix, such as a date or `latest`. */
 const VERSION = /^\/(latest|\d{4}-\d{2}-\d{2}|1\.0)\/?/;
 
-/** Status, text, and headers. */
+/** Status, body and headers. */
 type MetadataAnswer = readonly [number, string, Readonly<Record<string, string>>?];
 const NOT_FOUND: MetadataAnswer = [404, 'not found'];
 
@@ -35,9 +37,9 @@ export async function startMetadata(
   const answerTo = (request: IncomingMessage): MetadataAnswer => {
     const address = request.socket.remoteAddress?.replace('::ffff:', '') ?? '';
     const machine = machines.running.find(({ links }) => links.some((link) => link.address === address));
-    if (machine === undefined) return [403, `no machine has the address ${address}`];
+    if (machine === undefined) return [403, `no instance has the address ${address}`];
     if (request.method === 'PUT') return tokenAnswer(request, (seconds) => tokens.give(address, seconds));
-    if (!tokens.isValid(address, request.headers[TOKEN_HEADER])) return [401, 'a token is needed'];
+    if (!tokens.isValid(address, request.headers[TOKEN_HEADER])) return [401, 'a token is required'];
     const [pathname = ''] = (request.url ?? '').split('?');
     if (!VERSION.test(pathname)) return NOT_FOUND;
     const values = metadataValues(machine, { account, registry, now: Date.now() });
@@ -58,8 +60,8 @@ export async function startMetadata(
 }
 
 function tokenAnswer({ url, headers }: IncomingMessage, give: (seconds: number) => string): MetadataAnswer {
-  // AWS refuses requests that came through a proxy, which would lend its own identity to others.
-  if (headers['x-forwarded-for'] !== undefined) return [403, 'not through a proxy'];
+  // AWS rejects proxied requests, because a proxy would expose its own credentials to its clients.
+  if (headers['x-forwarded-for'] !== undefined) return [403, 'proxied requests are not allowed'];
   if (url !== '/latest/api/token') return NOT_FOUND;
   const seconds = Number(headers[TTL_HEADER]);
   if (!Number.isInteger(seconds) || seconds < 1 || seconds > TOKEN_SECONDS_MAX) {
@@ -68,7 +70,9 @@ function tokenAnswer({ url, headers }: IncomingMessage, give: (seconds: number) 
   return [200, give(seconds), { [TTL_HEADER]: String(seconds) }];
 }
 
-/** Tokens that are their own proof, so that none is kept: the time at which one ends, signed together with its owner's address. */
+/**
+ * Issues and verifies stateless tokens. A token holds its expiry time and an HMAC of that time and the client address.
+ */
 function createTokens() {
   const secret = randomBytes(32);
   const proof = (address: string, endsAt: string) =>

@@ -1,29 +1,29 @@
-/** Policies of IAM: whether their statements allow an action on a resource. */
+/** Evaluates whether IAM policy statements allow an action on a resource. */
 
 import { items, members, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
 
-/** One right that a call needs. */
+/** A permission that an API call requires. */
 export interface Wanted {
   /** For example secretsmanager:GetSecretValue. */
   readonly action: string;
-  /** An ARN, or `*` for actions that are on no resource; undefined where the request does not tell: then the action alone counts. */
+  /** An ARN, or `*` for actions without resource-level permissions. If undefined, only the action is checked. */
   readonly resource: string | undefined;
-  /** Values of condition keys. A key that is not here cannot be told, and no condition on it keeps the action from being allowed. */
+  /** Condition key values. A missing key is treated as unknown, and conditions on it never block the action. */
   readonly context?: Readonly<Record<string, string>>;
-  /** Tags of the resource, all of them. */
+  /** All tags of the resource. */
   readonly tags?: Readonly<Record<string, string>>;
 }
 
-/** `denied` is what a statement forbids, `missing` what none allows. */
+/** `denied` is an explicit deny, and `missing` is an implicit deny. */
 export type Verdict = 'allowed' | 'denied' | 'missing';
 
 type Statement = Properties;
-/** Undefined where a condition cannot be told. */
+/** Undefined if the condition cannot be evaluated. */
 type Truth = boolean | undefined;
 
 const TAG_KEY = /^[a-z0-9]+:ResourceTag\/(.+)$/i;
 
-/** The statements of a policy's document, which may be the text of one. */
+/** Returns the statements of a policy document, given as an object or a JSON string. */
 export function statementsOf(document: TemplateValue | undefined): readonly Statement[] {
   const whole = typeof document === 'string' ? (JSON.parse(document) as TemplateValue) : document;
   return listOf(members(whole)['Statement']).map(members);
@@ -35,7 +35,9 @@ export function judge(statements: readonly Statement[], wanted: Wanted): Verdict
   return effects.includes('Allow') ? 'allowed' : 'missing';
 }
 
-/** What cannot be told lets a statement allow, and keeps it from denying: a refusal here is one that AWS would give. */
+/**
+ * Unknown values match Allow statements but not Deny statements, so a call is denied only if AWS would also deny it.
+ */
 function isMet(statement: Statement, wanted: Wanted): boolean {
   const inDoubt = statement['Effect'] === 'Allow';
   return (
@@ -67,7 +69,7 @@ function conditionHolds(
   return key in context ? holds(operator, context[key], allowed) : undefined;
 }
 
-/** Only operators that our templates could use; others cannot be told. */
+/** Supports the operators that our templates could use. Returns undefined for any other operator. */
 function holds(operator: string, value: string | undefined, allowed: readonly string[]): Truth {
   const [, name = '', ifExists] = /^(?:For(?:Any|All)Values?:)?(\w+?)(IfExists)?$/.exec(operator) ?? [];
   if (name === 'Null') return allowed.includes(String(value === undefined));
@@ -88,13 +90,13 @@ function holds(operator: string, value: string | undefined, allowed: readonly st
   return truths[name];
 }
 
-/** As IAM reads stars and question marks. */
+/** Matches a pattern with the IAM wildcards `*` and `?`. */
 function matches(pattern: string, text: string, flags = ''): boolean {
   const escaped = pattern.replaceAll(/[.+^${}()|[\]\\]/g, '\\$&');
   return new RegExp(`^${escaped.replaceAll('*', '.*').replaceAll('?', '.')}$`, `s${flags}`).test(text);
 }
 
-/** IAM takes a list of one as the one. */
+/** IAM accepts a single value in place of an array. */
 function listOf(value: TemplateValue | undefined): readonly TemplateValue[] {
   if (value === undefined) return [];
   return Array.isArray(value) ? items(value) : [value];

@@ -1,4 +1,7 @@
-/** Moto's list of instances, kept until somebody changes one: asked twice a second, it would take a quarter of a processor. */
+/**
+ * Caches moto's DescribeInstances responses until the next EC2 or Auto Scaling write. Without the cache, polling twice
+ * a second uses a quarter of a CPU core.
+ */
 
 import type { Moto, MotoCall } from '../../moto/moto.ts';
 
@@ -6,7 +9,7 @@ const ONLY_READS = /^(Describe|Get|List)/;
 const WITH_INSTANCES = ['ec2', 'autoscaling'];
 
 export interface RememberingMoto extends Moto {
-  /** Is told of each call that has reached moto another way, once it is answered. */
+  /** Call this after each request that bypassed this wrapper, so that writes invalidate the cache. */
   noteCall(call: Pick<MotoCall, 'service' | 'operation'>): void;
 }
 

@@ -1,4 +1,4 @@
-/** Holds each call of a machine to the policies of its role, and to that of the endpoint through which it came. */
+/** Authorizes an instance's API calls against its IAM role and the policy of the VPC endpoint that it used. */
 
 import type { Properties } from '../../../operator/assembly.ts';
 import { items, members } from '../../../operator/assembly.ts';
@@ -12,15 +12,16 @@ type Statements = readonly Properties[];
 
 export interface Rights {
   /**
-   * What AWS says to a machine that may not do what it asks for; undefined when it may.
-   * @param address where the request came from: one of the machine's own, unless it left its network
+   * Returns the AWS access-denied message, or undefined if the call is allowed.
+   * @param address the source address, which is one of the instance's private addresses unless the request left the
+   * VPC.
    */
   refusalOf(call: AwsCall, machine: Machine, address: string): Promise<string | undefined>;
-  /** The actions that a machine's role does not allow, on whatever resource. */
+  /** Returns the actions that the instance's role does not allow on `*`. */
   missing(machine: Machine, actions: readonly string[]): Promise<readonly string[]>;
 }
 
-/** @param say is told once of each policy that cannot be read. */
+/** @param say called once for each managed policy that cannot be read. */
 export function createRights(
   { account, registry, moto }: Pick<World, 'account' | 'registry' | 'moto'>,
   say: (line: string) => void,
@@ -33,7 +34,7 @@ export function createRights(
       const VersionId = at(await call('GetPolicy', { PolicyArn }), 'Policy.DefaultVersionId');
       return statementsOf(at(await call('GetPolicyVersion', { PolicyArn, VersionId }), 'PolicyVersion.Document'));
     } catch {
-      say(`rights: moto does not know ${PolicyArn}, which is taken to allow everything`);
+      say(`permissions: moto does not have the policy ${PolicyArn}; assuming that it allows everything`);
       return [{ Effect: 'Allow', Action: '*', Resource: '*' }];
     }
   };
@@ -75,7 +76,7 @@ function isOwn({ links }: Machine, address: string): boolean {
   return links.some((link) => link.address === address);
 }
 
-/** The policy of the endpoint by which a machine's network reaches a service; undefined when it has none, and lets everything through. */
+/** Returns the policy of the VPC endpoint for the called service. Undefined means that no policy restricts the call. */
 function endpointPolicy(
   registry: World['registry'],
   { links, region }: Machine,
@@ -92,7 +93,7 @@ function endpointPolicy(
   return document === undefined ? undefined : statementsOf(document);
 }
 
-/** In the words of AWS. */
+/** Formats the message exactly as AWS does. */
 function refusal(
   { roleName, instanceId }: Machine,
   { action, resource }: Wanted,

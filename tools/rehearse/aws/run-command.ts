@@ -1,4 +1,4 @@
-/** Run Command of Systems Manager: it runs in the machine, and its answer is what the command printed. */
+/** Emulates SSM Run Command by running the script in the instance's container and returning its output. */
 
 import { randomUUID } from 'node:crypto';
 import { items, members, type TemplateValue } from '../../../operator/assembly.ts';
@@ -9,14 +9,14 @@ import { AwsRefusal } from './answer.ts';
 import { type AwsCall, text, texts } from './call.ts';
 import type { Operations } from './front.ts';
 
-/** AWS lists a command some time after it took it. */
+/** Simulates eventual consistency: a new invocation is not visible for this long. */
 const UNKNOWN_MS = 400;
 const COMMANDS_MAX = 1000;
-/** As AWS has them, when nobody says another time. */
+/** The AWS default execution timeout. */
 const SECONDS = '3600';
 const STDOUT_CHARACTERS_MAX = 24_000;
 const STDERR_CHARACTERS_MAX = 8_000;
-/** What `timeout` of coreutils and most shells end with. */
+/** The exit code of coreutils `timeout`. */
 const TIMED_OUT = 124;
 const SHELL_SCRIPT = 'AWS-RunShellScript';
 
@@ -59,7 +59,7 @@ export function runCommandOperations(
       const InstanceIds = instanceIds(call);
       const found = InstanceIds.map((id) => machines.running.find(({ instanceId }) => instanceId === id));
       for (const machine of found) {
-        // AWS has one error for a machine that is not there and for one whose agent never came.
+        // AWS returns the same error for an unknown instance and for an unregistered agent.
         if (machine === undefined || (await agents.absence(machine)) !== undefined) {
           const message = `Instances [[${InstanceIds.join(', ')}]] not in a valid state for account ${account}`;
           throw new AwsRefusal('InvalidInstanceId', message);
@@ -84,7 +84,8 @@ export function runCommandOperations(
 function instanceIds(call: AwsCall): readonly string[] {
   const targets = items(call.parameters['Targets'] as TemplateValue).map(members);
   const named = targets.filter(({ Key: key }) => key === 'InstanceIds').flatMap(({ Values: ids }) => items(ids));
-  if (named.length < targets.length) throw new AwsRefusal('InvalidTarget', 'the rehearsal finds machines by their ids');
+  if (named.length < targets.length)
+    throw new AwsRefusal('InvalidTarget', 'the rehearsal supports only instance IDs as targets');
   return [...texts(call, 'InstanceIds'), ...named.map(String)];
 }
 
@@ -94,7 +95,7 @@ interface Script {
   readonly secondsMax: number;
 }
 
-/** AWS's document for shell scripts, or one of the templates' own. */
+/** Extracts the script from an AWS-RunShellScript request or from a document that the templates define. */
 function readScript(call: AwsCall, registry: World['registry']): Script {
   const documentName = text(call, 'DocumentName') ?? '';
   if (documentName === SHELL_SCRIPT) {

@@ -1,4 +1,4 @@
-/** Auto Scaling's answers about machines that are replaced, which moto does not have. */
+/** Emulates the Auto Scaling APIs for instance refreshes and scaling activities, which moto lacks. */
 
 import { items, members } from '../../../operator/assembly.ts';
 import { at } from '../../trial/handlers/resource-handler.ts';
@@ -48,7 +48,7 @@ export function scalingOperations({ moto }: Pick<World, 'moto'>, refreshes: Refr
       const [group] = await readGroups({ moto }, region, [groupName]);
       const templateId = group?.LaunchTemplate?.LaunchTemplateId;
       if (templateId === undefined) return undefined;
-      // Each group has a template of its own, and machines keep the tag when they are gone.
+      // Each group has its own launch template, and terminated instances keep the tag.
       const Filters = [{ Name: 'tag:aws:ec2launchtemplate:id', Values: [templateId] }];
       const answer = await moto.call({
         service: 'ec2',
@@ -91,10 +91,10 @@ function activitiesOf(instance: ReturnType<typeof members>, groupName: string): 
   return isGone ? [launched, activityOf(`Terminating EC2 instance: ${id}`, groupName, `${date}T${time}Z`)] : [launched];
 }
 
-/** Nobody keeps why a machine came or went. */
+/** The cause of an activity is not tracked. */
 function activityOf(Description: string, AutoScalingGroupName: string, time: string) {
   const at = new Date(time).toISOString();
   const ActivityId = `${Description.split(' ').at(-1)}-${Description.split(' ')[0]?.toLowerCase()}`;
   const ended = { StatusCode: 'Successful', Progress: 100, StartTime: at, EndTime: at };
-  return { ActivityId, AutoScalingGroupName, Description, Cause: 'A rehearsal does not say.', ...ended };
+  return { ActivityId, AutoScalingGroupName, Description, Cause: 'The rehearsal does not record causes.', ...ended };
 }

@@ -1,4 +1,7 @@
-/** Sessions of Systems Manager. The stand-in for AWS's plugin opens them, in the machine that `StreamUrl` names. */
+/**
+ * Emulates the SSM session APIs. The fake Session Manager plugin opens the session on the instance named in
+ * `StreamUrl`.
+ */
 
 import { randomUUID } from 'node:crypto';
 import type { Machines } from '../world.ts';
@@ -7,7 +10,7 @@ import { AwsRefusal } from './answer.ts';
 import { text } from './call.ts';
 import type { Operations } from './front.ts';
 
-/** What the plugin looks for; the rest is the machine's name. */
+/** The prefix that the plugin expects before the instance name. */
 export const STREAM_PREFIX = 'rehearsal:';
 
 export function sessionOperations(machines: Pick<Machines, 'running'>, agents: Agents): Operations {

@@ -1,4 +1,4 @@
-/** CloudFormation's answers about the stacks of a rehearsal, which moto's own CloudFormation did not make. */
+/** Emulates the CloudFormation APIs for the rehearsal's stacks, which are not created through moto's CloudFormation. */
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { GONE } from '../stack-steps.ts';
@@ -15,12 +15,12 @@ interface StackParts {
 export function stackOperations({ registry, deployment }: StackParts): Operations {
   const standing = ({ region }: AwsCall) =>
     deployment.stacks.filter((stack) => stack.region === region && stack.status !== GONE);
-  /** By its name while it stands, by its ARN for longer. */
+  /** Finds a stack by name or ARN. A deleted stack is found only by ARN. */
   const find = (call: AwsCall) => {
     const name = text(call, 'StackName');
     return deployment.stacks.find(({ id }) => id === name) ?? standing(call).find((stack) => stack.name === name);
   };
-  /** Stacks that are not ours are moto's, and so is the error for those that nobody has. */
+  /** Wraps a handler for one stack. Requests for unknown stacks go to moto, which also produces the not-found error. */
   const ofStack = (answer: (stack: DeployedStack, call: AwsCall) => AnswerValue | Promise<AnswerValue>) => {
     return (call: AwsCall) => {
       const stack = find(call);
@@ -73,7 +73,7 @@ export function stackOperations({ registry, deployment }: StackParts): Operation
   };
 }
 
-/** What is done about a stack that stands; nothing is answered but that it was taken. */
+/** Returns an empty response if the request is accepted, and converts a rejection to a ValidationError. */
 async function accepted(request: Promise<void>): Promise<AnswerValue> {
   await request.catch((error: unknown) => {
     throw new AwsRefusal('ValidationError', error instanceof Error ? error.message : String(error));

@@ -1,4 +1,7 @@
-/** The rights that a call needs, as AWS's service authorization reference lists them: the action, and what it is on where the request tells. */
+/**
+ * Maps an API call to the IAM actions and resources that it requires, according to the AWS Service Authorization
+ * Reference.
+ */
 
 import { members } from '../../../operator/assembly.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
@@ -8,16 +11,16 @@ import type { Wanted } from './policy.ts';
 export interface RightsFacts {
   readonly account: string;
   readonly registry: ResourceRegistry;
-  /** The tags of a resource of EC2. */
+  /** Returns the tags of an EC2 resource. */
   readonly tagsOf: (id: string, region: string) => Promise<Readonly<Record<string, string>>>;
 }
 
 type Reader = (call: AwsCall, facts: RightsFacts) => readonly Partial<Wanted>[] | Promise<readonly Partial<Wanted>[]>;
 
-/** Where the name for signatures is not that of actions. */
+/** Services whose IAM prefix differs from their signing name. */
 const PREFIXES: Readonly<Record<string, string>> = { monitoring: 'cloudwatch' };
 
-/** Operations whose right has another name. */
+/** Operations whose IAM action has a different name. */
 const ACTIONS: Readonly<Record<string, string>> = {
   'sns:PublishBatch': 'sns:Publish',
   'sqs:SendMessageBatch': 'sqs:SendMessage',
@@ -25,10 +28,10 @@ const ACTIONS: Readonly<Record<string, string>> = {
   'sqs:ChangeMessageVisibilityBatch': 'sqs:ChangeMessageVisibility',
 };
 
-/** Everybody may ask who he is. */
+/** Operations that require no permission. */
 const FREE = ['sts:GetCallerIdentity'];
 
-/** Listing calls of EC2 are on no resource. */
+/** EC2 Describe actions do not support resource-level permissions. */
 const ON_NOTHING = /^ec2:Describe/;
 
 const READERS: Readonly<Record<string, Reader>> = {
@@ -58,7 +61,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   ses: sesRights,
 };
 
-/** @returns none for what everybody may do */
+/** @returns an empty array if the call requires no permission. */
 export async function wantedRights(call: AwsCall, facts: RightsFacts): Promise<readonly Wanted[]> {
   const operation = `${PREFIXES[call.service] ?? call.service}:${call.operation}`;
   if (FREE.includes(operation)) return [];
@@ -68,19 +71,19 @@ export async function wantedRights(call: AwsCall, facts: RightsFacts): Promise<r
   return rights.map((right) => ({ action, resource: undefined, ...right }));
 }
 
-/** AWS adds six characters to a secret's name. Whoever asks by name means the ARN with them. */
+/** Resolves a secret name to its ARN, including the six-character suffix that AWS appends. */
 function secretArn(
   id: string | undefined,
   { registry, account, region }: Pick<RightsFacts, 'registry' | 'account'> & { readonly region: string },
 ): string | undefined {
   if (id === undefined || id.startsWith('arn:')) return id;
   const secret = registry.ofType('AWS::SecretsManager::Secret').find(({ declared }) => declared['Name'] === id);
-  // A replica has the characters of its secret.
+  // A replica has the same suffix as its primary secret.
   const characters = secret?.physicalId.slice(-6) ?? 'AbCdEf';
   return `arn:aws:secretsmanager:${region}:${account}:secret:${id}-${characters}`;
 }
 
-/** Parameters with ids of resources, and what ARNs call their kind. */
+/** Maps resource ID parameters to ARN resource types. */
 const EC2_KINDS: Readonly<Record<string, string>> = {
   VolumeId: 'volume',
   NetworkInterfaceId: 'network-interface',
@@ -88,7 +91,7 @@ const EC2_KINDS: Readonly<Record<string, string>> = {
   InstanceId: 'instance',
 };
 
-/** A call that joins two resources needs the right on each. */
+/** A call that attaches one resource to another requires permission on both. */
 async function ec2Resources(
   call: AwsCall,
   { account, registry, tagsOf }: RightsFacts,
@@ -102,13 +105,13 @@ async function ec2Resources(
   const wanted = (await Promise.all(rights)).flat();
   const key = registry.byPhysicalId(text(call, 'VolumeId') ?? '', region)?.declared['KmsKeyId'];
   if (call.operation !== 'AttachVolume' || typeof key !== 'string') return wanted.length === 0 ? [{}] : wanted;
-  // In the caller's name, EC2 lets the machine use the key of the volume.
+  // EC2 creates a grant on the volume's KMS key on behalf of the caller.
   const context = { 'kms:GrantIsForAWSResource': 'true', 'kms:ViaService': `ec2.${region}.amazonaws.com` };
   const resource = key.startsWith('arn:') ? key : `arn:aws:kms:${region}:${account}:key/${key}`;
   return [...wanted, { action: 'kms:CreateGrant', resource, context }];
 }
 
-/** Buckets are named by the host or by the beginning of the path. */
+/** Supports both virtual-hosted-style and path-style requests. */
 function s3Right({ method, path, host }: AwsCall): Partial<Wanted> & Pick<Wanted, 'action'> {
   const [, ofHost] = /^(.+)\.s3[.-][a-z0-9.-]*amazonaws\.com/.exec(host) ?? [];
   const [first = '', ...rest] = path.slice(1).split('/');
@@ -123,7 +126,7 @@ function s3Right({ method, path, host }: AwsCall): Partial<Wanted> & Pick<Wanted
   return { action: actions[method] ?? 's3:GetObject', resource: `arn:aws:s3:::${bucket}/${key}` };
 }
 
-/** A search domain is asked at its own name, and every path of it is a resource. */
+/** Finds the OpenSearch domain by its endpoint. The request path is part of the resource ARN. */
 function searchRight({ method, path, host }: AwsCall, { account, registry }: RightsFacts): readonly Partial<Wanted>[] {
   const domain = registry.ofType('AWS::OpenSearchService::Domain').find(({ declared, attributes }) => {
     const own = members(declared['DomainEndpointOptions'])['CustomEndpoint'];
@@ -134,7 +137,7 @@ function searchRight({ method, path, host }: AwsCall, { account, registry }: Rig
   return [{ action: `es:ESHttp${verb}`, resource }];
 }
 
-/** Mail needs the right on its sender's domain and on the set of rules by which it goes out. */
+/** Sending email requires permission on the sender's domain identity and on the configuration set. */
 function sesRights(call: AwsCall, { account }: RightsFacts): readonly Partial<Wanted>[] {
   const sender = text(call, 'FromEmailAddress');
   if (sender === undefined) return [{}];

@@ -1,9 +1,12 @@
-/** The ids of zones as the project's regions state them. Moto numbers zones as another account would. */
+/** Reads Availability Zone IDs from `regions/`, because moto maps zone names to different IDs. */
 
 import { loadEnvironments } from '../../../regions/environments.ts';
 import type { Zone } from '../../../regions/schema.ts';
 
-/** The zones of a region that any environment uses, by name. Accounts map names to ids differently, so the given account's ids win. */
+/**
+ * Returns the zones that any environment uses in a region, sorted by name. Zone IDs differ between accounts, so the
+ * given account takes precedence.
+ */
 export function zonesOf(account: string, region: string): readonly Zone[] {
   const zones = loadEnvironments()
     .environments.toSorted((a, b) => Number(a.account === account) - Number(b.account === account))

@@ -1,4 +1,6 @@
-/** Load balancers of a rehearsal: one HAProxy for each that the templates declare, in a namespace with its addresses. */
+/**
+ * Runs one HAProxy per load balancer in the templates, each in a network namespace with the load balancer's addresses.
+ */
 
 import { join } from 'node:path';
 import type { Moto } from '../../moto/moto.ts';
@@ -10,7 +12,7 @@ import type { TargetsByGroup } from './held-targets.ts';
 import { type RunningBalancer, startBalancer } from './proxy.ts';
 import { readTargets } from './targets.ts';
 
-/** In the room, which has a `/run` of its own. */
+/** The sandbox has a private `/run`. */
 const FOLDER = '/run/balancers';
 const LOOK_EVERY_MS = 1000;
 
@@ -24,7 +26,7 @@ export async function openBalancers(
 ): Promise<Balancers> {
   const proxies = new Map<string, RunningBalancer>();
   let health: readonly TargetHealth[] = [];
-  /** Nothing looks at a proxy while it changes. */
+  /** Prevents health polling while a proxy is being reconfigured. */
   const inTurn = turns();
 
   const start = async (balancer: Balancer): Promise<RunningBalancer> => {
@@ -56,7 +58,7 @@ export async function openBalancers(
   await inTurn(follow);
   await inTurn(look);
   const timer = setInterval(
-    () => void inTurn(look).catch((error) => console.error(`balancers: ${error}`)),
+    () => void inTurn(look).catch((error) => console.error(`load balancers: ${error}`)),
     LOOK_EVERY_MS,
   );
   return {
@@ -73,7 +75,7 @@ export async function openBalancers(
   };
 }
 
-/** By region. */
+/** Returns the registered targets by region. */
 async function targetsOf(moto: Moto, balancers: readonly Balancer[]): Promise<ReadonlyMap<string, TargetsByGroup>> {
   const regions = [...new Set(balancers.map(({ region }) => region))].map(async (region) => {
     const groups = balancers.filter((one) => one.region === region).flatMap((one) => one.groups);

@@ -1,59 +1,64 @@
 /**
- * The configuration of the proxy that stands for a load balancer. It does what AWS's balancers do and is no kinder: a request whose target fails is lost,
- * since nothing tries another one.
+ * Generates the HAProxy configuration that emulates a load balancer. As on AWS, a request whose target fails is not
+ * retried on another target.
  */
 
 import type { Action, Balancer, HealthCheck, Listener, TargetGroup } from './declared.ts';
 
 /**
- * A rehearsal waits for health checks at each start, kill and deploy. With the intervals of the templates that would take up to
- * 30 s each time; with a fifth of them a check still ends before the next one begins.
+ * Divisor for the health check intervals in the templates, which would add up to 30 s to every start, kill and deploy.
+ * At a fifth of the interval, a check still finishes before the next one starts.
  */
 export const CHECKS_QUICKER = 5;
-/** The shortest interval of an Application Load Balancer. A shorter one would flatter the recovery from a lost zone, and a busy host would fail it. */
+/**
+ * The minimum ALB health check interval. A shorter interval would understate the recovery time after a zone outage, and
+ * fail on a busy host.
+ */
 const CHECK_MS_MIN = 5000;
-/** An application balancer's bound on reaching a target. */
+/** The ALB's timeout for connecting to a target. */
 const CONNECT_SECONDS = 10;
-/** A network balancer forgets a connection without packets after so long. */
+/** The NLB's idle timeout. */
 const TCP_IDLE_SECONDS = 350;
-/** Far more than a rehearsal has at once; each one costs memory. */
+/** Far above a rehearsal's peak. Each connection uses memory. */
 const CONNECTIONS_MAX = 4000;
-/** AWS takes 64 KiB of headers. */
+/** An ALB accepts 64 KiB of headers. */
 const HEADER_BYTES_MAX = 65_536;
 
 export interface Timing {
-  /** Whether health checks keep the intervals of the templates. */
+  /** Whether health checks use the unshortened intervals from the templates. */
   readonly checksAsDeclared: boolean;
 }
 
 export interface Files {
-  /** The socket that takes commands. */
+  /** The HAProxy runtime API socket. */
   readonly control: string;
-  /** What an earlier process knew of its targets. */
+  /** The server state saved by the previous HAProxy process. */
   readonly state: string;
-  /** The certificate and the key of a listener. */
+  /** The PEM file with a listener's certificate and key. */
   readonly certificate: (port: number) => string;
-  /** The whole answer where no target can be reached. */
+  /** The raw HTTP response for an unreachable target. */
   readonly unreached: string;
 }
 
-/** A target of a group, under the name that the proxy has for it. */
+/** A member of a target group. */
 export interface Target {
   readonly address: string;
   readonly port: number;
 }
 
-/** A target's name in the proxy, which health checks send as the name of the host, as AWS's do. */
+/** Returns a target's HAProxy server name. Health checks send it as the Host header, as on AWS. */
 export function nameOfTarget({ address, port }: Target): string {
   return `${address}:${port}`;
 }
 
-/** Of a group's targets, whatever their health: AWS sends requests to all of them when none is well. */
+/**
+ * Names the backend with all of a group's targets. AWS fails open: if no target is healthy, it routes to all of them.
+ */
 export function allOf(group: string): string {
   return `${group}-all`;
 }
 
-/** What the proxy answers itself where a target cannot be reached. The header tells it from an answer of a target. */
+/** The response for an unreachable target. The marker header distinguishes it from a target's own response. */
 export const UNREACHED = [
   'HTTP/1.1 502 Bad Gateway',
   'Server: awselb/2.0',
@@ -64,7 +69,9 @@ export const UNREACHED = [
   '<h1>No target answered.</h1>',
 ].join('\r\n');
 
-/** @param targets by the name of the group; those of a start are added while it runs */
+/**
+ * @param targets keyed by target group name. Empty on the first start, when targets are added through the runtime API.
+ */
 export function configurationOf(
   balancer: Balancer,
   files: Files,
@@ -110,14 +117,14 @@ function frontend(balancer: Balancer, listener: Listener, files: Files): readonl
   return [
     ...head,
     ...headers(balancer, listener),
-    // The last line that fits decides, so the first rule comes last.
+    // The last matching line wins, so the rules are written in reverse priority order.
     'http-request set-var(txn.rule) int(0)',
     ...rules
       .map(
         ({ paths }, index) => `http-request set-var(txn.rule) int(${index + 1}) if { path -m reg ${pattern(paths)} }`,
       )
       .reverse(),
-    // HAProxy answers itself before it looks for targets, and wants to read it so.
+    // HAProxy evaluates http-request rules before use_backend rules, and expects them in that order.
     ...decisions.filter((line) => line.startsWith('http-request')),
     ...decisions.filter((line) => line.startsWith('use_backend')),
   ];
@@ -132,19 +139,19 @@ function headers({ dropsInvalidHeaders }: Balancer, { port, protocol }: Listener
     'http-request set-header X-Forwarded-For %[src] unless { var(txn.forwarded) -m bool }',
     `http-request set-header X-Forwarded-Proto ${protocol.toLowerCase()}`,
     `http-request set-header X-Forwarded-Port ${port}`,
-    // The time and 96 random bits, as AWS writes them.
+    // The AWS trace ID format: a timestamp and 96 random bits.
     'http-request set-var-fmt(txn.trace) "%[uuid,field(1,-)]%[uuid,field(5,-)]%[uuid,field(2,-)]"',
     'http-request set-header X-Amzn-Trace-Id "Root=1-%[date,bytes(4,4),hex,lower]-%[var(txn.trace)]" unless { req.hdr(x-amzn-trace-id) -m found }',
   ];
 }
 
-/** @param fits when a listener comes to this action; empty for always */
+/** @param fits the HAProxy condition for this action, or an empty string if the action is unconditional. */
 function decide(action: Action, fits: string): readonly string[] {
   const only = fits === '' ? '' : ` if ${fits}`;
   switch (action.type) {
     case 'forward':
       return [
-        // A process that hands over counts no targets any more, and still has requests for them.
+        // During a reload, the old process reports zero servers but still has requests to route.
         ...[`{ nbsrv(${action.group}) gt 0 }`, '{ stopping }'].map(
           (has) => `use_backend ${action.group} if ${[fits, has].join(' ').trim()}`,
         ),
@@ -167,7 +174,7 @@ function backends(
   { files, timing, targets }: { readonly files: Files; readonly timing: Timing; readonly targets: readonly Target[] },
 ): readonly (readonly string[])[] {
   const { name, protocol, check, takesLeastBusy } = group;
-  // A network balancer chooses by a hash of both ends of the connection, which is chance to whoever looks.
+  // An NLB selects a target by flow hash, which is effectively random.
   const balance = protocol === 'TCP' ? 'random(1)' : takesLeastBusy ? 'leastconn' : 'roundrobin';
   const answers = protocol === 'TCP' ? [] : unreachedAnswers(files);
   const all = allOf(name);
@@ -196,7 +203,7 @@ function backends(
   ];
 }
 
-/** AWS answers 502 where a target refuses a connection, and 504 where it says nothing. */
+/** An ALB returns 502 if the target refuses the connection, and 504 if the connection times out. */
 function unreachedAnswers({ unreached }: Files): readonly string[] {
   const header = 'X-Rehearsal-Unreached';
   return [
@@ -215,7 +222,7 @@ function askHealth({ protocol, path, codes }: HealthCheck): readonly string[] {
   ];
 }
 
-/** The address and the options of a target, in the configuration and for one that is added while the proxy runs. */
+/** Returns a target's address and options, for the configuration file and for the `add server` command. */
 export function serverOptions(
   { protocol, check }: TargetGroup,
   { address, port }: Target,
@@ -228,10 +235,10 @@ export function serverOptions(
     ...(isChecked
       ? [`check inter ${checkEveryMs(check, timing)} rise ${check.healthyAfter} fall ${check.unhealthyAfter}`]
       : []),
-    // A server that is added later would be asked without TLS, unlike one of the configuration.
+    // Without this option, servers added at run time are checked without TLS.
     ...(isChecked && check.protocol === 'HTTPS' ? ['check-ssl verify none'] : []),
     ...(isChecked && check.port !== undefined ? [`port ${check.port}`] : []),
-    // A network balancer ends the connections of a target that is not well.
+    // An NLB terminates connections to an unhealthy target.
     ...(isChecked && protocol === 'TCP' ? ['on-marked-down shutdown-sessions'] : []),
   ].join(' ');
 }

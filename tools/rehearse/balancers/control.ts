@@ -1,17 +1,17 @@
-/** The socket by which HAProxy takes commands while it runs. */
+/** A client for HAProxy's runtime API socket. */
 
 import { once } from 'node:events';
 import { createConnection } from 'node:net';
 import { text } from 'node:stream/consumers';
 
 const ANSWER_MS_MAX = 10_000;
-/** How `show stat` names servers among all that it knows of. */
+/** The `show stat` type filter that selects servers. */
 const SERVERS = 4;
 
-/** Sends commands, which are done one after the other. @returns their answers */
+/** Sends commands, which HAProxy runs in order, and returns their output. */
 export async function command(socket: string, ...commands: readonly string[]): Promise<string> {
   const connection = createConnection(socket);
-  connection.setTimeout(ANSWER_MS_MAX, () => connection.destroy(new Error(`${socket} does not answer`)));
+  connection.setTimeout(ANSWER_MS_MAX, () => connection.destroy(new Error(`${socket} did not respond`)));
   try {
     await once(connection, 'connect');
     connection.write(`${commands.join(';')}\n`);
@@ -23,11 +23,11 @@ export async function command(socket: string, ...commands: readonly string[]): P
 
 export interface Server {
   readonly isUp: boolean;
-  /** Requests, or connections of TCP, that it has now. */
+  /** The number of requests or TCP connections in progress. */
   readonly busyWith: number;
 }
 
-/** By backend and name: `group/10.40.8.4:8443`. */
+/** Returns server states keyed by backend and server name, such as `group/10.40.8.4:8443`. */
 export async function readServers(socket: string): Promise<ReadonlyMap<string, Server>> {
   const [names = '', ...lines] = (await command(socket, `show stat -1 ${SERVERS} -1`)).split('\n');
   const columns = names.replace('# ', '').split(',');
@@ -38,7 +38,7 @@ export async function readServers(socket: string): Promise<ReadonlyMap<string, S
   return new Map(
     values.map((one) => [
       `${one[backend]}/${one[server]}`,
-      // One that fails its first checks is still `UP 2/3`.
+      // A server that has just started failing checks is still up, and reports `UP 2/3`.
       { isUp: one[status]?.startsWith('UP') === true, busyWith: Number(one[sessions]) },
     ]),
   );

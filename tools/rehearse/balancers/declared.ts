@@ -1,4 +1,4 @@
-/** Load balancers as the templates declare them, with all that a proxy in their place must know. */
+/** Reads load balancers, listeners and target groups from the deployed templates. */
 
 import { items, members, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
@@ -6,33 +6,33 @@ import type { Link } from '../world.ts';
 import { balancerLinks } from './links.ts';
 
 export interface Balancer {
-  /** For people, and the name of its namespace: `webhead-balancer.us-east-1`. */
+  /** The display name and network namespace name, such as `webhead-balancer.us-east-1`. */
   readonly name: string;
   readonly region: string;
-  /** What AWS calls it in its names, for example `web-1.us-east-1.elb.amazonaws.com`. */
+  /** For example `web-1.us-east-1.elb.amazonaws.com`. */
   readonly dnsName: string;
   readonly kind: 'application' | 'network';
   readonly links: readonly Link[];
   readonly idleSecondsMax: number;
-  /** Whether headers with other signs than letters, digits and hyphens in their names are taken out. */
+  /** Whether to drop headers whose names contain characters other than letters, digits and hyphens. */
   readonly dropsInvalidHeaders: boolean;
   readonly listeners: readonly Listener[];
-  /** All that its listeners lead to. */
+  /** The target groups that the listeners forward to. */
   readonly groups: readonly TargetGroup[];
 }
 
 export interface Listener {
   readonly port: number;
   readonly protocol: 'HTTP' | 'HTTPS' | 'TCP';
-  /** Domain names of its certificate; none without TLS. */
+  /** The certificate's domain names. Empty without TLS. */
   readonly certificateNames: readonly string[];
-  /** The first one that fits decides. */
+  /** The first matching rule applies. */
   readonly rules: readonly Rule[];
   readonly otherwise: Action;
 }
 
 export interface Rule {
-  /** With `*` and `?`, as AWS has them. */
+  /** Path patterns, with the wildcards `*` and `?`. */
   readonly paths: readonly string[];
   readonly action: Action;
 }
@@ -49,11 +49,11 @@ export type Action =
 
 export interface TargetGroup {
   readonly arn: string;
-  /** What AWS calls it, once in a region. */
+  /** The target group name, which is unique per region. */
   readonly name: string;
   readonly protocol: 'HTTP' | 'HTTPS' | 'TCP';
   readonly takesLeastBusy: boolean;
-  /** How long requests that a target has may go on after it was taken out. */
+  /** How long in-flight requests may continue after a target is deregistered. */
   readonly leavesSeconds: number;
   readonly check: HealthCheck;
 }
@@ -61,9 +61,9 @@ export interface TargetGroup {
 export interface HealthCheck {
   readonly protocol: 'HTTP' | 'HTTPS' | 'TCP';
   readonly path: string;
-  /** Nothing for the port that has the requests. */
+  /** Undefined means the traffic port. */
   readonly port: number | undefined;
-  /** As AWS writes it: `200`, `200,204` or `200-299`. */
+  /** Success codes in AWS syntax: `200`, `200,204` or `200-299`. */
   readonly codes: string;
   readonly intervalSeconds: number;
   readonly timeoutSeconds: number;
@@ -71,7 +71,10 @@ export interface HealthCheck {
   readonly unhealthyAfter: number;
 }
 
-/** Reads every load balancer. @throws RangeError for what a proxy would not do as AWS does */
+/**
+ * Reads all load balancers.
+ * @throws RangeError for a feature that the proxy cannot emulate.
+ */
 export function readBalancers(registry: ResourceRegistry): readonly Balancer[] {
   const ofBalancer = (type: string, balancer: CreatedResource) =>
     registry.ofType(type).filter(({ declared }) => declared['LoadBalancerArn'] === balancer.physicalId);
@@ -103,7 +106,7 @@ export function readBalancers(registry: ResourceRegistry): readonly Balancer[] {
   });
 }
 
-/** The CDK ends an id with eight letters that say nothing: `WebheadBalancerF0CFACF2` is `webhead-balancer`. */
+/** Drops the CDK's hash suffix and converts to kebab case: `WebheadBalancerF0CFACF2` becomes `webhead-balancer`. */
 export function readableName(id: string): string {
   return id
     .replace(/[0-9A-F]{8}$/, '')
@@ -130,7 +133,7 @@ function readListener(registry: ResourceRegistry, listener: CreatedResource): Li
   };
 }
 
-/** The domain names of a certificate of AWS's Certificate Manager. */
+/** Returns the domain names of an ACM certificate. */
 export function certificateNames(registry: ResourceRegistry, arn: string, region: string): readonly string[] {
   const certificate = registry.byPhysicalId(arn, region);
   if (certificate === undefined) throw new RangeError(`no template has the certificate ${arn}`);
@@ -175,7 +178,7 @@ function readGroup({ physicalId, declared }: CreatedResource): TargetGroup {
   };
 }
 
-/** What is not declared is as AWS has it. */
+/** Omitted properties get the AWS defaults. */
 function readCheck(declared: Properties, protocol: TargetGroup['protocol']): HealthCheck {
   const asked = declared['HealthCheckProtocol'] ?? (protocol === 'TCP' ? 'TCP' : 'HTTP');
   const own = oneOf(['HTTP', 'HTTPS', 'TCP'], asked, 'protocol of a health check');

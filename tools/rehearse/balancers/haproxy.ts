@@ -1,4 +1,4 @@
-/** HAProxy as a process of its own. */
+/** Starts and stops an HAProxy child process. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,7 +11,7 @@ import { command } from './control.ts';
 const START_MS_MAX = 20_000;
 const POLL_MS = 50;
 const STOP_MS_MAX = 5_000;
-/** The end of what HAProxy printed, for an error. */
+/** How much of the end of HAProxy's output to include in an error. */
 const PRINTED_CHARACTERS = 2_000;
 
 export interface Haproxy {
@@ -20,17 +20,17 @@ export interface Haproxy {
 }
 
 interface Place {
-  /** Has its configuration and what it prints. */
+  /** The directory for the configuration and log files. */
   readonly folder: string;
-  /** The socket that its configuration has for commands. */
+  /** The runtime API socket named in the configuration. */
   readonly control: string;
-  /** The network namespace that it is in; that of this process when not given. */
+  /** The network namespace to run in. Defaults to the current namespace. */
   readonly namespace?: string;
-  /** Gives its sockets to the new process, and ends when its requests have. */
+  /** The process to replace. It passes its sockets to the new process and exits when its requests finish. */
   readonly earlier?: Haproxy;
 }
 
-/** @throws Error with what it printed, when it does not start. */
+/** @throws Error with HAProxy's output if it fails to start. */
 export async function startHaproxy(text: string, { folder, control, namespace, earlier }: Place): Promise<Haproxy> {
   const [file, printed] = [join(folder, 'haproxy.cfg'), join(folder, 'haproxy.log')];
   await writeFile(file, text);
@@ -56,6 +56,6 @@ export async function startHaproxy(text: string, { folder, control, namespace, e
     if (state !== 'ended' && Date.now() < endsAt) continue;
     await stop();
     const last = (await readFile(printed, 'utf8')).slice(-PRINTED_CHARACTERS);
-    throw new Error(`haproxy with ${file} did not start; it printed:\n${last}`);
+    throw new Error(`haproxy did not start with ${file}. Output:\n${last}`);
   }
 }

@@ -1,26 +1,28 @@
-/** The targets that a running proxy has: added, taken out and let go by its control socket, so that other requests never notice. */
+/**
+ * Adds, drains and removes the targets of a running HAProxy through its runtime API, without disturbing other requests.
+ */
 
 import type { TargetHealth } from '../world.ts';
 import { allOf, checkEveryMs, nameOfTarget, serverOptions, type Target, type Timing } from './configuration.ts';
 import { command, readServers } from './control.ts';
 import type { TargetGroup } from './declared.ts';
 
-/** A target under its id at AWS. */
+/** A target with its AWS target ID. */
 export interface RegisteredTarget extends Target {
   readonly id: string;
 }
 
-/** By the name of the target group. */
+/** Keyed by target group name. */
 export type TargetsByGroup = ReadonlyMap<string, readonly RegisteredTarget[]>;
 
 export interface HeldTargets {
-  /** Adds targets that are new to a group, and takes out those that it no longer has. */
+  /** Registers a group's new targets and starts draining the deregistered ones. */
   follow(group: TargetGroup, targets: readonly RegisteredTarget[]): Promise<void>;
-  /** Asks for health, and lets go of targets whose time to leave has passed. */
+  /** Returns target health, and removes targets that have finished draining. */
   look(): Promise<readonly TargetHealth[]>;
-  /** What a new process must have from its start. */
+  /** Returns the targets that are not draining, for the configuration of a reloaded process. */
   staying(): TargetsByGroup;
-  /** Forgets what a new process was not told of. */
+  /** After a reload, drops draining targets and the targets of removed groups. */
   forgetOthers(groups: readonly TargetGroup[]): void;
 }
 
@@ -29,7 +31,7 @@ interface Held {
   readonly target: RegisteredTarget;
   readonly since: number;
   wasUp: boolean;
-  /** When a target that was taken out is let go, with whatever it still has. One without requests goes earlier. */
+  /** When a draining target is removed, even with requests in flight. An idle target is removed sooner. */
   leavesAt: number | undefined;
 }
 
@@ -48,7 +50,8 @@ export function holdTargets(socket: string, timing: Timing): HeldTargets {
       await order(socket, `add server ${key} ${serverOptions(group, target, timing, true)}`, ADDED);
       await order(socket, `add server ${whole} ${serverOptions(group, target, timing, false)}`, ADDED);
     }
-    // A server that is switched on counts as well until its checks fail. Called ill before it may have requests, it has to pass them first.
+    // HAProxy treats a newly enabled server as healthy. Mark it down first, so that it must pass its checks before it
+    // receives requests.
     const steps = ['state drain', 'health down', 'state ready'].map((step) => `set server ${key} ${step}`);
     await order(socket, [`enable health ${key}`, ...steps, `set server ${whole} state ready`].join(';'));
     held.set(key, { group, target, since: Date.now(), wasUp: false, leavesAt: undefined });
@@ -65,7 +68,7 @@ export function holdTargets(socket: string, timing: Timing): HeldTargets {
       const steps = [`set server ${server} state maint`, `shutdown sessions server ${server}`, `del server ${server}`];
       return command(socket, ...steps);
     });
-    // It refuses while a connection is about to end; the next look tries again.
+    // HAProxy rejects the deletion while a connection is closing. The next poll retries.
     if ((await Promise.all(answers)).every((answer) => /Server deleted|No such server/.test(answer))) held.delete(key);
   };
 
@@ -114,5 +117,5 @@ function healthOf({ group, target, since, wasUp, leavesAt }: Held, isUp: boolean
 
 async function order(socket: string, text: string, wanted = ''): Promise<void> {
   const answer = await command(socket, text);
-  if (answer !== wanted) throw new Error(`HAProxy answered "${answer}" to ${text}`);
+  if (answer !== wanted) throw new Error(`HAProxy returned "${answer}" for ${text}`);
 }

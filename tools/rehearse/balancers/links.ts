@@ -1,4 +1,4 @@
-/** Where load balancers and other things that AWS runs have their addresses in a network. */
+/** Assigns VPC addresses to load balancers and other AWS-managed resources. */
 
 import { createHash } from 'node:crypto';
 import { items, members } from '../../../operator/assembly.ts';
@@ -8,8 +8,8 @@ import { addressAt, awsAddresses } from '../network/aws-addresses.ts';
 import type { Link } from '../world.ts';
 
 /**
- * The links of a load balancer, one for each of its subnets.
- * Each reader of the registry finds the same addresses, so that proxies and names need not tell each other.
+ * Returns a load balancer's network interfaces, one per subnet. The addresses are deterministic, so the proxies and the
+ * DNS server agree without coordination.
  */
 export function balancerLinks(registry: ResourceRegistry, balancer: CreatedResource): readonly Link[] {
   const { Subnets: subnets, SubnetMappings: mappings, SecurityGroups: groups, Scheme: scheme } = balancer.declared;
@@ -26,7 +26,7 @@ export function balancerLinks(registry: ResourceRegistry, balancer: CreatedResou
   });
 }
 
-/** A link of something that AWS runs in a subnet, with an address that nothing else has. */
+/** Returns a network interface with an unused address for an AWS-managed resource. */
 export function linkOf(
   registry: ResourceRegistry,
   owner: CreatedResource,
@@ -38,8 +38,9 @@ export function linkOf(
 }
 
 /**
- * Machines have the first addresses of a subnet, and endpoints and gateways the last ones, so this takes one from the upper half that nothing has and no
- * template reserves. It follows from the owner's name: others that come and go do not move it.
+ * Picks an unused, unreserved address from the upper half of the subnet. Instances use the lowest addresses, and
+ * endpoints and gateways the highest. The address is derived from the owner's name, so it is stable when other
+ * resources change.
  */
 function freeAddress(registry: ResourceRegistry, owner: CreatedResource, subnetId: string): string {
   const { region } = owner.stack;
@@ -49,7 +50,7 @@ function freeAddress(registry: ResourceRegistry, owner: CreatedResource, subnetI
     .filter(({ declared }) => declared['SubnetId'] === subnetId)
     .map(({ declared }) => String(declared['Cidr']));
   const half = 2 ** (32 - prefixLength(cidr)) / 2;
-  // The last address of a range is for broadcasts.
+  // The last address is the broadcast address.
   const choices = Array.from({ length: half - 1 }, (_, index) => addressAt(cidr, half + index));
   const taken = new Set(awsAddresses(registry).values());
   for (const other of ownersIn(registry, subnetId, region)) {
@@ -64,7 +65,7 @@ function freeAddress(registry: ResourceRegistry, owner: CreatedResource, subnetI
   throw new RangeError(`${subnetId} has no address left for ${owner.stack.name}/${owner.id}`);
 }
 
-/** What AWS gives an address in a subnet, those first that were made first. */
+/** Returns the load balancers and OpenSearch domains in a subnet, in creation order. */
 function ownersIn(registry: ResourceRegistry, subnetId: string, region: string): readonly CreatedResource[] {
   return registry.resources.filter(({ stack, resource, declared }) => {
     if (stack.region !== region) return false;

@@ -1,4 +1,4 @@
-/** HAProxy in the place of one load balancer, in the namespace of its name. */
+/** Emulates one load balancer with HAProxy, in the network namespace of the same name. */
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,9 +10,9 @@ import { startHaproxy } from './haproxy.ts';
 import { holdTargets, type TargetsByGroup } from './held-targets.ts';
 
 export interface RunningBalancer {
-  /** Takes listeners, rules and targets as they are now. Requests under way go on. */
+  /** Applies the current listeners, rules and targets without interrupting in-flight requests. */
   follow(balancer: Balancer, targets: TargetsByGroup): Promise<void>;
-  /** Asks for the health of its targets, and lets go of those that have left. */
+  /** Returns target health, and removes targets that have finished draining. */
   look(): Promise<readonly TargetHealth[]>;
   close(): Promise<void>;
 }
@@ -23,7 +23,10 @@ interface Options {
   readonly timing: Timing;
 }
 
-/** Starts a proxy without targets. They get requests only when they have passed their checks, or when none has. */
+/**
+ * Starts a proxy without targets. A target receives requests once it passes its health checks, or while no target is
+ * healthy.
+ */
 export async function startBalancer(first: Balancer, { folder, authority, timing }: Options): Promise<RunningBalancer> {
   const files: Files = {
     control: join(folder, 'control.sock'),
@@ -40,7 +43,7 @@ export async function startBalancer(first: Balancer, { folder, authority, timing
   const place = { folder, control: files.control, namespace: first.name };
   let server = await startHaproxy(text, place);
 
-  /** Starts a process with the new configuration, which knows what the one before it knew of its targets. */
+  /** Replaces the process with one that has the new configuration and the previous target states. */
   const reload = async (balancer: Balancer) => {
     await writeCertificates(balancer, files, authority);
     await writeFile(files.state, `${await command(files.control, 'show servers state')}\n`);

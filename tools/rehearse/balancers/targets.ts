@@ -1,4 +1,4 @@
-/** Targets of load balancers, as moto has them registered: by Auto Scaling, by a template, or by a call. */
+/** Reads the load balancer targets that Auto Scaling, a template or an API call registered in moto. */
 
 import { items, members } from '../../../operator/assembly.ts';
 import type { Moto } from '../../moto/moto.ts';
@@ -6,10 +6,10 @@ import { readInstances } from '../machines/instances.ts';
 import type { TargetGroup } from './declared.ts';
 import type { RegisteredTarget, TargetsByGroup } from './held-targets.ts';
 
-/** What moto says of a target that it counts as one. Whether it is well is for the proxy to find out. */
+/** Moto states that mean "registered". The proxy determines the actual health. */
 const REGISTERED: readonly unknown[] = ['healthy', 'unhealthy', 'initial'];
 
-/** @param groups of one region. Moto is slow to tell of its instances, so one question serves them all. */
+/** @param groups the target groups of one region. DescribeInstances is slow in moto, so all groups share one call. */
 export async function readTargets(moto: Moto, region: string, groups: readonly TargetGroup[]): Promise<TargetsByGroup> {
   const instances = await readInstances(moto, region);
   const addresses = new Map(instances.map(({ id, interfaces: [first] }) => [id, first?.address]));
@@ -22,7 +22,7 @@ export async function readTargets(moto: Moto, region: string, groups: readonly T
       .flatMap(({ Target: target }): RegisteredTarget[] => {
         const id = String(members(target)['Id']);
         const address = id.startsWith('i-') ? addresses.get(id) : id;
-        // One that is terminated stays registered until Auto Scaling takes it out.
+        // A terminated instance stays registered until Auto Scaling deregisters it.
         return address === undefined ? [] : [{ id, address, port: Number(members(target)['Port']) }];
       });
     return [name, targets] as const;

@@ -1,4 +1,4 @@
-/** Asks a running rehearsal, from another terminal. */
+/** Sends a console request to a running rehearsal from another terminal. */
 
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -6,12 +6,12 @@ import { createInterface } from 'node:readline';
 import { FOLDER } from './place.ts';
 import { type Answer, type ConsoleRequest, SOCKET } from './protocol.ts';
 
-/** @throws Error when no rehearsal runs, or with what it says of the request */
+/** @throws Error if no rehearsal is running or the request fails. */
 export async function ask(request: ConsoleRequest, onLine: (line: string) => void): Promise<unknown> {
   const socket = connect(join(FOLDER, SOCKET));
   const failed = new Promise<never>((_, reject) => {
     socket.once('error', (cause) =>
-      reject(new Error('no rehearsal runs here: npm run rehearse starts one', { cause })),
+      reject(new Error('no rehearsal is running: start one with npm run rehearse', { cause })),
     );
   });
   const answered = (async () => {
@@ -22,7 +22,7 @@ export async function ask(request: ConsoleRequest, onLine: (line: string) => voi
       else if ('fault' in answer) throw new Error(answer.fault);
       else return answer.done;
     }
-    throw new Error('the rehearsal ended before it answered');
+    throw new Error('the rehearsal exited before responding');
   })();
   try {
     return await Promise.race([answered, failed]);

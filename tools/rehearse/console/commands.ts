@@ -1,4 +1,4 @@
-/** What each request of the console does to a running rehearsal. */
+/** Executes console requests against a running rehearsal. */
 
 import type { AssembledStack } from '../../../operator/assembly.ts';
 import type { Environment } from '../../../regions/schema.ts';
@@ -14,10 +14,10 @@ import type { Commands } from './server.ts';
 interface CommandsParts {
   readonly rehearsal: Rehearsal;
   readonly environment: Environment;
-  /** Of the rehearsal: a deploy adds its own. */
+  /** The rehearsal's image directories by SSM parameter name. A deploy adds entries. */
   readonly images: Map<string, string>;
   readonly stacksIn: (assembly: string) => readonly AssembledStack[];
-  /** How far the start is. */
+  /** Returns the startup progress. */
   readonly progress: () => Pick<Status, 'isReady' | 'step'>;
 }
 
@@ -70,7 +70,7 @@ export function createCommands({ rehearsal, environment, images, stacksIn, progr
         names.near(request.region);
         return signUp({ environment, operator }, say);
       case 'deploy':
-        if (!progress().isReady) throw new Error('the rehearsal still starts: deploy when it is ready');
+        if (!progress().isReady) throw new Error('the rehearsal is still starting: deploy when it is ready');
         for (const [parameter, folder] of Object.entries(request.images)) images.set(parameter, folder);
         return stacks.deploy(
           stacksIn(request.assembly).filter(({ region }) => region === (request.region ?? region)),

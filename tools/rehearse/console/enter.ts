@@ -1,4 +1,4 @@
-/** Runs commands in a rehearsal's room from outside: in a machine, as an operator, or as a client. */
+/** Enters a running rehearsal's sandbox to run a command on an instance, as an operator, or as a client. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,7 +15,10 @@ const LOG_COMMAND = [
   ...['logs', 'tail', '--files', '/var/log/picl-idp'],
 ];
 
-/** @param place a machine's name, `operator`, or `client`. The exit code becomes that of this process. */
+/**
+ * Runs the command and adopts its exit code.
+ * @param place an instance name, `operator` or `client`.
+ */
 export async function enter(place: string, command: readonly string[]): Promise<void> {
   const { machines, operatorEnvironment } = (await ask({ command: 'status' }, () => undefined)) as Status;
   const room = ['nsenter', ...waysInto(readPid()), `--wdns=${process.cwd()}`];

@@ -1,4 +1,4 @@
-/** Whether the machines that run can connect as the flow matrix says, and not otherwise. */
+/** Checks that the running instances can open exactly the connections that the flow matrix allows. */
 
 import { readTopology } from '../../topology/model.ts';
 import { readBalancers } from '../balancers/declared.ts';
@@ -8,9 +8,9 @@ import { GONE } from '../stack-steps.ts';
 
 export interface FlowsFound {
   readonly tried: number;
-  /** Connections that are not as they are meant. */
+  /** Connection attempts whose outcome contradicts the flow matrix. */
   readonly wrong: readonly string[];
-  /** Flows that pass, and nobody listens at their end. */
+  /** Allowed flows with no listener at the destination. */
   readonly unanswered: readonly string[];
 }
 

@@ -1,4 +1,7 @@
-/** What runs, as a picture for a terminal: regions, their zones side by side, and machines with their health. */
+/**
+ * Renders a rehearsal's status for the terminal: one block per region, one column per zone, and the health of each
+ * instance.
+ */
 
 import type { MachineStatus, Status } from './protocol.ts';
 
@@ -11,18 +14,18 @@ export function pictureOf(status: Status): readonly string[] {
   const link = isCut ? '══╳══ cut' : `═════ ${delayMs} ms`;
   const state = isReady ? 'ready' : `at "${step}"`;
   return [
-    `${environment}: ${state}, ${machines.length} machines${regions.length > 1 ? `; between the regions ${link}` : ''}`,
+    `${environment}: ${state}, ${machines.length} instances${regions.length > 1 ? `; between the regions ${link}` : ''}`,
     ...regions.flatMap(([region, own]) => ['', ...regionLines(region, own, lost)]),
     '',
-    `${MARKS.healthy} well  ${MARKS.initial} not yet  ${MARKS.unhealthy} not well  ${MARKS.none} behind no balancer`,
-    ...(refused.length === 0 ? [] : ['', 'refused to machines by their roles:', ...refused.map((one) => `  ${one}`)]),
+    `${MARKS.healthy} healthy  ${MARKS.initial} initializing  ${MARKS.unhealthy} unhealthy  ${MARKS.none} no load balancer`,
+    ...(refused.length === 0 ? [] : ['', 'API calls denied to instances:', ...refused.map((one) => `  ${one}`)]),
   ];
 }
 
-/** One line, for a start that is under way. */
+/** Returns a one-line progress summary for use during startup. */
 export function countOf(machines: readonly MachineStatus[]): string {
   const waiting = machines.filter(({ health }) => health === 'initial' || health === 'unhealthy');
-  return `machines: ${machines.length} run, ${waiting.length} of them not well yet`;
+  return `instances: ${machines.length} running, ${waiting.length} not yet healthy`;
 }
 
 function regionLines(region: string, machines: readonly MachineStatus[], lost: readonly string[]): readonly string[] {

@@ -1,4 +1,4 @@
-/** What the console asks of a running rehearsal, over a socket that only root reaches. */
+/** The messages that the console and a running rehearsal exchange over a root-only Unix socket. */
 
 import * as z from 'zod';
 
@@ -14,9 +14,11 @@ export const requestSchema = z.discriminatedUnion('command', [
   z.object({
     command: z.literal('deploy'),
     assembly: z.string(),
-    /** Whose stacks alone. */
+    /** Deploys only the stacks of this region. */
     region: z.string().optional(),
-    /** Root folders by the parameter that launch templates resolve: the room cannot make any. */
+    /**
+     * Image directories by the SSM parameter that launch templates resolve. Images cannot be built inside the sandbox.
+     */
     images: z.record(z.string(), z.string()),
   }),
 ]);
@@ -29,26 +31,26 @@ export interface MachineStatus {
   readonly zone: string;
   readonly role: string;
   readonly address: string;
-  /** What its balancers say; undefined for a machine behind none. */
+  /** The target health, or undefined if the instance is not behind a load balancer. */
   readonly health: 'initial' | 'healthy' | 'unhealthy' | undefined;
-  /** Its first process, as the room numbers it. */
+  /** The PID of the container's init process in the sandbox's PID namespace. */
   readonly pid: number | undefined;
 }
 
 export interface Status {
   readonly environment: string;
   readonly isReady: boolean;
-  /** The step of the start that is under way, or that failed. */
+  /** The startup step that is running or has failed. */
   readonly step: string | undefined;
   readonly machines: readonly MachineStatus[];
   readonly isCut: boolean;
   readonly delayMs: number;
   readonly lost: readonly string[];
-  /** Calls that a machine's role does not allow. */
+  /** API calls that an instance's role denied. */
   readonly refused: readonly string[];
-  /** What operators' commands need in the room. */
+  /** Environment variables for operator commands in the sandbox. */
   readonly operatorEnvironment: Readonly<Record<string, string>>;
 }
 
-/** A line of an answer: progress, then the end. */
+/** One line of a response. Progress lines are followed by a result or an error. */
 export type Answer = { readonly line: string } | { readonly done: unknown } | { readonly fault: string };

@@ -1,4 +1,4 @@
-/** Answers the console: each request is one command, each answer lines of JSON until it is done. */
+/** The console server. Each connection sends one command and receives JSON lines until the command finishes. */
 
 import { rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
@@ -8,13 +8,13 @@ import { type Answer, type ConsoleRequest, requestSchema } from './protocol.ts';
 
 export type Commands = (request: ConsoleRequest, say: (line: string) => void) => Promise<unknown>;
 
-/** @param path of the socket, in a folder that only root may enter. */
+/** @param path the socket path, in a directory that only root can access. */
 export function serveConsole(path: string, commands: Commands): Server {
   rmSync(path, { force: true });
   return createServer((socket) => {
     const answer = (one: Answer) => void (socket.writable && socket.write(`${JSON.stringify(one)}\n`));
     socket.on('error', () => socket.destroy());
-    // The lines repeat each error of their socket, which without a listener would end the rehearsal.
+    // Readline re-emits socket errors, which would crash the rehearsal without a listener.
     const lines = createInterface({ input: socket }).on('error', () => undefined);
     lines.once('line', async (line) => {
       try {

@@ -1,10 +1,13 @@
-/** Where each image begins: Debian 12, with what the cloud image of the recipes has and their documents and our units count on. */
+/**
+ * The base of every image: Debian 12, plus the cloud image packages that the Image Builder documents and our systemd
+ * units rely on.
+ */
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { HostSettings } from './host-settings.ts';
 
-/** The release of Debian that the documents are written for, too. */
+/** The Debian release that the Image Builder documents also support. */
 const SUITE = 'bookworm';
 const PACKAGES = [
   ...['systemd', 'systemd-sysv', 'dbus', 'ca-certificates', 'curl', 'iproute2', 'netcat-openbsd', 'procps', 'sudo'],
@@ -12,7 +15,7 @@ const PACKAGES = [
 const AUTHORITIES = 'usr/local/share/ca-certificates/of-this-machine';
 const APT_SETTINGS = 'etc/apt/apt.conf.d/99of-this-machine';
 
-/** The command that makes it in a folder that does not exist. */
+/** Returns the command that creates the base image in `root`, which must not exist yet. */
 export function baseCommand(root: string): readonly [string, ...string[]] {
   return [
     ...(['mmdebstrap', '--mode=root', '--variant=minbase', `--include=${PACKAGES.join(',')}`] as const),
@@ -22,15 +25,18 @@ export function baseCommand(root: string): readonly [string, ...string[]] {
   ];
 }
 
-/** Has a root file system reach packages as this machine does, once `update-ca-certificates` has run in it. */
+/**
+ * Copies the host's CA certificates and apt settings into a root file system. Run `update-ca-certificates` in it
+ * afterwards.
+ */
 export function rememberHost(root: string, { authorities, apt }: HostSettings): void {
-  // Mmdebstrap copies these two. Steps see this machine's name servers all the same.
+  // Clear the two files that mmdebstrap copies from the host. Build steps still use the host's DNS servers.
   for (const file of ['etc/resolv.conf', 'etc/hostname']) write(root, file, '');
   for (const [index, certificate] of authorities.entries()) write(root, `${AUTHORITIES}/${index}.crt`, certificate);
   write(root, APT_SETTINGS, `${apt.join('\n')}\n`);
 }
 
-/** Takes out what is of this machine, and what has come of it. */
+/** A script that removes the host's settings and the files derived from them. */
 export const FORGET_HOST = `set -eu
 # Java's own store is made anew, since nothing is ever taken out of it.
 rm -rf /${AUTHORITIES} /${APT_SETTINGS} /etc/ssl/certs/java/cacerts

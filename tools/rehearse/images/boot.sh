@@ -1,6 +1,6 @@
 #!/bin/bash
-# Boots a root file system as a machine without any network, runs a script there when it is up, and ends as the script did. The root file system stays as
-# it is. Must run in a room: see room.sh.
+# Boots a root file system in a container without network access, runs a script in it, and exits with its status.
+# The root file system is not modified. Must run in a sandbox: see room.sh.
 # Usage: boot.sh ROOT SCRIPT
 set -euo pipefail
 
@@ -8,7 +8,7 @@ machine=/run/boot
 mkdir -p $machine
 mount -t tmpfs -o mode=755 tmpfs $machine
 mkdir $machine/{below,changes,work,root}
-# A path may hold what the options of a mount may not.
+# Bind-mount first, because the path may contain characters that are invalid in mount options.
 mount --bind "$1" $machine/below
 mount -t overlay -o lowerdir=$machine/below,upperdir=$machine/changes,workdir=$machine/work overlay $machine/root
 install -m 0755 "$2" $machine/root/rehearsal-test

@@ -1,6 +1,6 @@
 /**
- * How this machine reaches packages: authorities, proxies and settings of apt that whoever runs it has added. Root file systems have them while they are
- * made, and not afterwards.
+ * Reads the custom CAs, proxies and apt settings that this host uses to download packages. Images contain them only
+ * during the build.
  */
 
 import { execFileSync } from 'node:child_process';
@@ -8,18 +8,18 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export interface HostSettings {
-  /** Certificates of authorities that Debian does not bring. PEM, one each. */
+  /** CA certificates that Debian does not ship, one PEM string each. */
   readonly authorities: readonly string[];
-  /** Proxies, and the registry of npm. */
+  /** Proxy and npm registry variables. */
   readonly environment: Readonly<Record<string, string>>;
   /** Lines of an apt.conf. */
   readonly apt: readonly string[];
 }
 
 const BUNDLE = '/etc/ssl/certs/ca-certificates.crt';
-/** What Debian's package brings, one certificate a file. */
+/** The certificates that Debian ships, one per file. */
 const BROUGHT = '/usr/share/ca-certificates';
-/** Variables that name a file of authorities. */
+/** Environment variables that point to a CA bundle. */
 const AUTHORITIES = ['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE'];
 const HANDED_OVER = /^((https?|all|no)_proxy|npm_config_(registry|proxy|https_proxy|noproxy)|MAVEN_OPTS)$/i;
 const APT_SETTING = /^Acquire::(https?::|Check-Date|Check-Valid-Until|ForceIPv[46])/;
@@ -40,7 +40,7 @@ export function readHostSettings(environment: NodeJS.ProcessEnv): HostSettings {
   };
 }
 
-/** The certificates of some texts that no other text has, each once. */
+/** Returns the distinct certificates that are in `texts` but not in `known`. */
 export function addedAuthorities(texts: readonly string[], known: readonly string[]): readonly string[] {
   const others = new Set(known.flatMap(certificatesIn));
   return [...new Set(texts.flatMap(certificatesIn))].filter((one) => !others.has(one));

@@ -1,4 +1,4 @@
-/** Reads from an environment's templates how its images are made: the documents of each recipe, in their order. */
+/** Reads the ordered build steps of each Image Builder recipe from an environment's templates. */
 
 import { createHash } from 'node:crypto';
 import {
@@ -12,30 +12,30 @@ import {
   type TemplateValue,
 } from '../../../operator/assembly.ts';
 
-/** What a step does, by the name of the action of Image Builder. */
+/** A supported Image Builder action. */
 export type Action =
   | { readonly action: 'ExecuteBash'; readonly script: string; readonly secondsMax: number }
-  /** `asset` is the hash of an asset of the assembly. */
+  /** `asset` is the hash of an asset in the cloud assembly. */
   | { readonly action: 'S3Download'; readonly asset: string; readonly destination: string };
 
 export interface Step {
-  /** For people: `base`, `node`. */
+  /** A display name, such as `base` or `node`. */
   readonly name: string;
-  /** `build`: in the root file system that becomes the image. `test`: on a machine that was started from it. */
+  /** `build` steps run in the image's root file system. `test` steps run in a container booted from the image. */
   readonly phase: 'build' | 'test';
   readonly actions: readonly Action[];
 }
 
 export interface ImagePlan {
-  /** For people: `service` or `ring`. */
+  /** A display name: `service` or `ring`. */
   readonly kind: string;
-  /** Names of the parameters by which launch templates find the image. */
+  /** The SSM parameters through which launch templates find the image. */
   readonly parameters: readonly string[];
   readonly steps: readonly Step[];
 }
 
 const IMAGE = 'AWS::ImageBuilder::Image';
-/** As documents of Image Builder have it where they say nothing. */
+/** Image Builder's default step timeout. */
 const STEP_SECONDS_MAX = 7_200;
 const PHASES: Readonly<Record<string, Step['phase']>> = { build: 'build', validate: 'build', test: 'test' };
 
@@ -50,8 +50,8 @@ interface DocumentStep {
 }
 
 /**
- * The images that stacks make: one plan for equal images of several regions.
- * @throws RangeError that names what a document asks for and a rehearsal does not know.
+ * Returns one plan per distinct image. Identical images in several regions share a plan.
+ * @throws RangeError if a document uses an unsupported feature.
  */
 export function readImagePlans(stacks: readonly AssembledStack[]): readonly ImagePlan[] {
   const plans = resourcesOf(stacks, IMAGE).map(readImagePlan);
@@ -62,7 +62,9 @@ export function readImagePlans(stacks: readonly AssembledStack[]): readonly Imag
   });
 }
 
-/** The names of root file systems: one after each step, which tells all that went into it. 64 hexadecimal digits each. */
+/**
+ * Returns a cache key (64 hex digits) for the root file system after each step. Each key also covers all earlier steps.
+ */
 export function chainHashes(base: string, steps: readonly Step[]): readonly string[] {
   const hashes: string[] = [];
   for (const step of steps) hashes.push(hashOf([hashes.at(-1) ?? base, step]));
@@ -117,18 +119,18 @@ function readActions(
         destination: filledIn(destination, values),
       }));
     default:
-      throw new RangeError(`action of ${document}: got ${action}, and a rehearsal knows ExecuteBash and S3Download`);
+      throw new RangeError(`action of ${document}: got ${action}, allowed: ExecuteBash, S3Download`);
   }
 }
 
 /** The CDK uploads an asset under its hash. */
 function assetOf(source: string): string {
   const [, hash] = /^s3:\/\/[^/]+\/([0-9a-f]{64})\.zip$/.exec(source) ?? [];
-  if (hash === undefined) throw new RangeError(`download: got ${source}, wanted an asset: s3://BUCKET/HASH.zip`);
+  if (hash === undefined) throw new RangeError(`download: got ${source}, expected an asset: s3://BUCKET/HASH.zip`);
   return hash;
 }
 
-/** Fills in what Image Builder would: `{{ Name }}`. */
+/** Substitutes `{{ Name }}` parameters as Image Builder does. */
 function filledIn(text: string, values: ReadonlyMap<string, string>): string {
   return text.replace(/\{\{\s*([\w:.-]+)\s*\}\}/g, (_, name: string) => {
     const value = values.get(name);
@@ -145,7 +147,7 @@ function valuesOf(parameters: TemplateValue | undefined): ReadonlyMap<string, st
   );
 }
 
-/** The properties of another resource of the same template. */
+/** Returns the properties of the resource that `value` references in the same template. */
 function referred({ stack, id }: StackResource, value: TemplateValue | undefined): Properties {
   const resource = stack.template.Resources[referredId(value) ?? ''];
   if (resource === undefined) throw new RangeError(`${stack.name}/${id} refers to a resource that its template lacks`);

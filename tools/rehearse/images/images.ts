@@ -1,4 +1,6 @@
-/** The images of an environment as root file systems, made by the images' own documents on this machine and kept for the next rehearsal. */
+/**
+ * Builds an environment's images as local root file systems by running their Image Builder documents, and caches them.
+ */
 
 import { resolve } from 'node:path';
 import type { AssembledStack } from '../../../operator/assembly.ts';
@@ -8,19 +10,19 @@ import { imageHash, makeImage } from './make-image.ts';
 import { asOnlyMaker, rootOf, use } from './shelf.ts';
 
 export interface ImagesOptions {
-  /** What the CDK wrote: releases are assets in it. */
+  /** The cloud assembly directory, which contains the releases as assets. */
   readonly assembly: string;
-  /** Where root file systems are kept, with the logs of how they were made. */
+  /** The cache directory for root file systems and build logs. */
   readonly folder: string;
-  /** Takes a line for people at each step. */
+  /** Receives a progress line for each step. */
   readonly onProgress: (line: string) => void;
 }
 
 /**
- * Makes the images of an environment that are not there yet, as root file systems. Must run as root, where packages can be downloaded.
- * A new release is put on what the documents before it have made once, which is most of the work.
- * @returns their folders, by the names of the parameters in which launch templates find images. Nobody may write there.
- * @throws Error with what a step printed last.
+ * Builds the images that are not cached. Requires root and network access. The steps before the release is installed do
+ * most of the work, and are cached separately.
+ * @returns image directories by SSM parameter name. Treat them as read-only.
+ * @throws Error with the last output of the failed step.
  */
 export async function prepareImages(
   stacks: readonly AssembledStack[],
@@ -32,11 +34,13 @@ export async function prepareImages(
   if (missing.length > 0) {
     const make = async () => {
       const workshop = { ...options, folder, host: readHostSettings(process.env), begun: new Map() };
-      // All have ended, one way or the other, before another process may make any.
+      // Wait for every build to settle before releasing the lock.
       const made = await Promise.allSettled(missing.map((plan) => makeImage(workshop, plan)));
       for (const one of made) if (one.status === 'rejected') throw one.reason;
     };
-    await asOnlyMaker(folder, make, () => options.onProgress('images: another rehearsal makes some, waiting for it'));
+    await asOnlyMaker(folder, make, () =>
+      options.onProgress('images: waiting for another rehearsal to finish building'),
+    );
   }
   return new Map(plans.flatMap(({ parameters, hash }) => parameters.map((name) => [name, rootOf(folder, hash)])));
 }

@@ -1,17 +1,17 @@
 #!/bin/bash
-# Runs a script as root inside of a root file system, with the network and the name servers of this machine. Whatever it starts ends with it, and
-# with whoever called this, however they end. Its mounts are seen by nobody else, and gone with it.
+# Runs a script as root in a chroot that uses the host's network and DNS servers. Its mounts are private. All its
+# processes and mounts are cleaned up when the script or its caller exits, even after a crash.
 # Usage: in-root.sh ROOT SCRIPT
 set -euo pipefail
 
-# The script's own words reach the inner shell as parameters, never as text that it would read.
+# Arguments are passed to the inner shell as positional parameters, so they are never evaluated.
 # shellcheck disable=SC2016
 exec setpriv --pdeathsig KILL \
   unshare --mount --pid --uts --ipc --fork --kill-child --mount-proc --propagation private \
   bash -c '
     set -euo pipefail
     root=$1
-    # What a step sets of the kernel would be set for this whole machine.
+    # Mount /proc/sys read-only, because a sysctl change would affect the whole host.
     mount -t proc proc "$root/proc"
     mount --bind -o ro "$root/proc/sys" "$root/proc/sys"
     mount -t sysfs -o ro sysfs "$root/sys"
@@ -28,7 +28,7 @@ exec setpriv --pdeathsig KILL \
     ln -s pts/ptmx "$root/dev/ptmx"
     ln -s /proc/self/fd "$root/dev/fd"
     for stream in stdin:0 stdout:1 stderr:2; do ln -s "/proc/self/fd/${stream#*:}" "$root/dev/${stream%:*}"; done
-    # Packages that were installed are of no further use, and would be copied with the root file system.
+    # Keep downloaded packages out of the image.
     mount -t tmpfs tmpfs "$root/var/cache/apt/archives"
     mount --bind /etc/resolv.conf "$root/etc/resolv.conf"
     cp "$2" "$root/run/script"

@@ -1,4 +1,4 @@
-/** Makes one image: its steps in their order, on a copy of what was made of the first of them before. */
+/** Builds one image by running its steps on a copy of a cached base layer. */
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -13,18 +13,21 @@ export interface Workshop {
   readonly folder: string;
   readonly onProgress: (line: string) => void;
   readonly host: HostSettings;
-  /** Root file systems that are made now, by their hashes: images begin alike. */
+  /** Builds in progress by hash, so that images can share a base layer. */
   readonly begun: Map<string, Promise<void>>;
 }
 
 const IN_ROOT = resolve('tools/rehearse/images/in-root.sh');
 const BOOT = resolve('tools/rehearse/images/boot.sh');
 const ROOM = resolve('tools/rehearse/room.sh');
-/** Of what is no step of a document. */
+/** Timeout for commands that are not document steps. */
 const COMMAND_SECONDS_MAX = 900;
-/** Downloads that a step checks by their digest and takes as it finds them. A new release changes none of them. */
+/** Downloads that a step reuses if their digests match. They do not change between releases. */
 const DOWNLOADS = ['/opt/cassandra/lib'];
-/** What mmdebstrap starts and mounts ends with it, and it with this process, however that ends. The scripts do the same for what they run. */
+/**
+ * A command prefix that ties mmdebstrap's children and mounts to this process, so that they are cleaned up even after a
+ * crash. The shell scripts do the same.
+ */
 const HELD = [
   ...['setpriv', '--pdeathsig', 'KILL'],
   ...['unshare', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc', '--propagation', 'private'],
@@ -33,18 +36,18 @@ const STEP_ENVIRONMENT = {
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
   HOME: '/root',
   LANG: 'C.UTF-8',
-  // Node has authorities of its own, and takes further ones by this variable alone.
+  // Node has a built-in CA list, which this variable extends.
   NODE_EXTRA_CA_CERTS: '/etc/ssl/certs/ca-certificates.crt',
-  // What dpkg forces by default, and no waiting for the disk at each file: a half-made image is thrown away.
+  // The dpkg defaults plus unsafe-io. Skipping fsync is safe because a partial image is discarded.
   DPKG_FORCE: 'security-mac,downgrade,unsafe-io',
 };
 
-/** The name under which an image is kept: it tells all that went into it, and what was tested. */
+/** Returns an image's cache key, which covers all build and test steps. */
 export function imageHash({ steps }: Pick<ImagePlan, 'steps'>): string {
   return lastOf(chainHashes(hashOf([baseCommand(''), FORGET_HOST]), steps));
 }
 
-/** Makes an image, starts a machine from it, and runs its tests there. */
+/** Builds an image, then boots it in a container to run its test steps. */
 export async function makeImage(workshop: Workshop, plan: ImagePlan): Promise<void> {
   const what = `${plan.kind} image`;
   const building = plan.steps.filter(({ phase }) => phase === 'build');
@@ -58,7 +61,10 @@ export async function makeImage(workshop: Workshop, plan: ImagePlan): Promise<vo
   });
 }
 
-/** What the steps make that come before any release, on this machine. @returns the root file system's folder. */
+/**
+ * Builds the layer with the steps that precede the release installation.
+ * @returns the directory of its root file system.
+ */
 async function makeGround(workshop: Workshop, steps: readonly Step[]): Promise<string> {
   const { folder, host } = workshop;
   const base = hashOf([baseCommand(''), host.authorities, host.apt]);
@@ -89,7 +95,7 @@ async function makeBase(workshop: Workshop, root: string): Promise<void> {
   await runInRoot(workshop, { root, what, name: 'settings', script, secondsMax: COMMAND_SECONDS_MAX });
 }
 
-/** Has a root file system made unless it is there, or is being made. */
+/** Builds a root file system unless it is cached or already being built. */
 function once(workshop: Workshop, hash: string, make: (root: string) => Promise<void>): Promise<void> {
   const { folder, begun } = workshop;
   const made = begun.get(hash) ?? (use(folder, hash) ? Promise.resolve() : put(folder, hash, make));
@@ -100,7 +106,7 @@ function once(workshop: Workshop, hash: string, make: (root: string) => Promise<
 interface StepIn {
   readonly root: string;
   readonly step: Step;
-  /** For people: `service image`. */
+  /** A label for messages, such as `service image`. */
   readonly what: string;
 }
 
@@ -115,7 +121,7 @@ async function build(workshop: Workshop, { root, step, what }: StepIn): Promise<
   }
 }
 
-/** Gives to a step what an earlier image has of the downloads that it names. */
+/** Copies the downloads that a script refers to from an earlier image, if one has them. */
 async function lendDownloads(
   workshop: Workshop,
   { root, what, script }: { root: string; what: string; script: string },
@@ -129,13 +135,16 @@ async function lendDownloads(
   }
 }
 
-/** A release lies in the assembly as a folder, which the CDK packs when it uploads it. The document's step takes it unpacked, too. */
+/**
+ * Copies a release into the image. The assembly holds it as a directory (the CDK zips it on upload), which the install
+ * step also accepts.
+ */
 async function placeAsset(
   workshop: Workshop,
   { root, what, asset, destination }: { root: string; what: string } & Extract<Action, { action: 'S3Download' }>,
 ): Promise<void> {
   const from = join(workshop.assembly, `asset.${asset}`);
-  if (!existsSync(from)) throw new Error(`${from} is missing; "npm run synth" makes the assembly`);
+  if (!existsSync(from)) throw new Error(`${from} is missing; run "npm run synth" to create the assembly`);
   await copy(workshop, { from, to: join(root, destination.replace(/\.zip$/, '')), what });
 }
 
@@ -166,11 +175,12 @@ async function runInRoot(workshop: Workshop, { root, what, name, script, seconds
   });
 }
 
-/** Starts a machine from the image, without any network, and runs a step there. */
+/** Boots the image in a container without network access and runs a test step in it. */
 async function test(workshop: Workshop, { root, step, what }: StepIn): Promise<void> {
   workshop.onProgress(`${what}: ${step.name}`);
   for (const action of step.actions) {
-    if (action.action !== 'ExecuteBash') throw new RangeError(`step ${step.name}: a test must download nothing`);
+    if (action.action !== 'ExecuteBash')
+      throw new RangeError(`step ${step.name}: downloads are not allowed in the test phase`);
     const file = writeScript(root, action.script);
     const command = [ROOM, dirname(root), BOOT, root, file] as const;
     const log = logOf(workshop, what, step.name);
@@ -184,7 +194,7 @@ async function test(workshop: Workshop, { root, step, what }: StepIn): Promise<v
   }
 }
 
-/** Beside the root file system, which must keep nothing of it. */
+/** Writes the script next to the root file system, so that it does not end up in the image. */
 function writeScript(root: string, script: string): string {
   const file = join(dirname(root), 'script');
   writeFileSync(file, script);
@@ -197,6 +207,6 @@ function logOf({ folder }: Workshop, what: string, name: string): string {
 
 function lastOf(hashes: readonly string[]): string {
   const last = hashes.at(-1);
-  if (last === undefined) throw new RangeError('an image has at least one step');
+  if (last === undefined) throw new RangeError('an image needs at least one step');
   return last;
 }

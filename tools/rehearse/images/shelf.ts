@@ -1,4 +1,4 @@
-/** Root file systems that are kept for the next rehearsal, each whole or not there at all. One process at a time makes some. */
+/** An LRU cache of root file systems. Entries are added atomically, by one process at a time. */
 
 import { execFile, spawn } from 'node:child_process';
 import {
@@ -15,28 +15,31 @@ import {
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 
-/** Two images each of the last four releases, and what they begin with. A root file system has 200 to 700 MB. */
+/** Two images for each of the last four releases, plus their base layers. Each entry uses 200 to 700 MB. */
 const KEPT = 12;
-/** Longer than whoever is before us takes on a slow machine. */
+/** Longer than another process's build takes on a slow host. */
 const LOCK_SECONDS_MAX = 1_800;
-/** Time after which somebody who waits is told so. */
+/** How long to wait for the lock before printing a notice. */
 const SILENT_MS_MAX = 1_000;
 const ASIDE = 'aside-';
 const HASH = /^[0-9a-f]{64}$/;
 
-/** Where the root file system of a hash is, or will be. */
+/** Returns the path of the root file system for a hash, whether or not it exists. */
 export function rootOf(folder: string, hash: string): string {
   return join(folder, hash, 'root');
 }
 
-/** Where something lies in the root file system that was used last of those that have it. */
+/** Locates `path` in the most recently used root file system that contains it. */
 export function latest(folder: string, path: string): string | undefined {
   return byUse(folder)
     .map((place) => join(place, 'root', path))
     .find((one) => existsSync(one));
 }
 
-/** Says that it is used now, which keeps it. @returns whether it is there. */
+/**
+ * Marks an entry as recently used.
+ * @returns whether the entry exists.
+ */
 export function use(folder: string, hash: string): boolean {
   const place = join(folder, hash);
   if (!existsSync(place)) return false;
@@ -45,7 +48,7 @@ export function use(folder: string, hash: string): boolean {
   return true;
 }
 
-/** Has a root file system made aside, and puts it in place as a whole. */
+/** Builds a root file system in a temporary directory, then renames it into place. */
 export async function put(folder: string, hash: string, make: (root: string) => Promise<void>): Promise<void> {
   const aside = mkdtempSync(join(folder, ASIDE));
   try {
@@ -56,7 +59,10 @@ export async function put(folder: string, hash: string, make: (root: string) => 
   }
 }
 
-/** Runs `make` while no other process does. Sweeps what one has left half made, and afterwards what was used least lately. */
+/**
+ * Runs `make` under an exclusive lock. Removes partial builds before it, and evicts the least recently used entries
+ * after it.
+ */
 export async function asOnlyMaker(folder: string, make: () => Promise<void>, onWait: () => void): Promise<void> {
   mkdirSync(folder, { recursive: true });
   const unlock = await lock(join(folder, 'lock'), onWait);
@@ -70,7 +76,10 @@ export async function asOnlyMaker(folder: string, make: () => Promise<void>, onW
   }
 }
 
-/** The lock is the kernel's, so that it ends with this process, however that ends. @returns what gives it back. */
+/**
+ * Takes an flock, which the kernel releases even if this process crashes.
+ * @returns a function that releases the lock.
+ */
 async function lock(path: string, onWait: () => void): Promise<() => void> {
   const keeper = spawn('flock', ['--wait', String(LOCK_SECONDS_MAX), path, 'sh', '-c', 'echo locked && exec cat'], {
     stdio: ['pipe', 'pipe', 'inherit'],
@@ -80,7 +89,9 @@ async function lock(path: string, onWait: () => void): Promise<() => void> {
     await new Promise((resolve, reject) => {
       keeper.stdout.once('data', resolve);
       keeper.once('error', reject);
-      keeper.once('exit', () => reject(new Error(`${path} is held by another process for ${LOCK_SECONDS_MAX} s`)));
+      keeper.once('exit', () =>
+        reject(new Error(`timed out after ${LOCK_SECONDS_MAX} s waiting for the lock ${path}`)),
+      );
     });
   } finally {
     clearTimeout(waiting);
@@ -88,7 +99,7 @@ async function lock(path: string, onWait: () => void): Promise<() => void> {
   return () => keeper.stdin.end();
 }
 
-/** The folders of whole ones, the last used first. */
+/** Lists the complete entries, most recently used first. */
 function byUse(folder: string): readonly string[] {
   return readdirSync(folder)
     .filter((name) => HASH.test(name))
@@ -96,13 +107,15 @@ function byUse(folder: string): readonly string[] {
     .sort((one, other) => statSync(other).mtimeMs - statSync(one).mtimeMs);
 }
 
-/** Machines of a rehearsal that runs stand on their image, in a room whose mounts only the processes in it see. */
+/**
+ * A running rehearsal mounts its images in a private mount namespace, so the mounts of every process must be checked.
+ */
 function isUnmounted(): (place: string) => boolean {
   const mounts = globSync('/proc/[0-9]*/mountinfo').map((path) => {
     try {
       return readFileSync(path, 'utf8');
     } catch {
-      // It has ended since.
+      // The process has exited.
       return '';
     }
   });
@@ -110,6 +123,6 @@ function isUnmounted(): (place: string) => boolean {
 }
 
 async function remove(place: string): Promise<void> {
-  // Should anything of this machine be mounted there, it stays.
+  // --one-file-system protects any host directory that is still mounted inside.
   await promisify(execFile)('rm', ['--recursive', '--force', '--one-file-system', place]);
 }

@@ -1,4 +1,4 @@
-/** What Auto Scaling does of itself, and moto does not: it replaces machines that are ill, and spreads a group over its subnets. */
+/** Auto Scaling behavior that moto lacks: replacing unhealthy instances and balancing a group across its subnets. */
 
 import * as z from 'zod';
 import type { Balancers, Network, World } from '../world.ts';
@@ -22,8 +22,8 @@ const groupsSchema = z.object({
 type Group = z.infer<typeof groupsSchema>['AutoScalingGroups'][number];
 
 /**
- * Ends an instance whose machine is ill or gone, and has the next one started in the subnet of its group with the fewest.
- * The group keeps its number.
+ * Terminates an unhealthy or crashed instance. Its replacement launches in the subnet with the fewest instances, and
+ * the desired capacity does not change.
  */
 export async function replaceInstance(
   { moto, network }: Pick<World, 'moto'> & { readonly network: Pick<Network, 'isLost'> },
@@ -44,7 +44,10 @@ export async function replaceInstance(
   });
 }
 
-/** Has a step start its machine in the subnet of the group with the fewest: moto takes whichever subnet the group has first at that moment. */
+/**
+ * Runs `start` so that it launches in the subnet with the fewest instances. Moto always uses a group's first subnet, so
+ * the subnets are reordered temporarily.
+ */
 export async function startInNextSubnet(
   { moto, network }: Pick<World, 'moto'> & { readonly network: Pick<Network, 'isLost'> },
   { region, group, others }: { readonly region: string; readonly group: Group; readonly others: readonly Instance[] },
@@ -70,9 +73,9 @@ export async function startInNextSubnet(
 }
 
 /**
- * Of machines that run, those that their balancers call unhealthy after their group's period of grace. Groups are asked for only when a balancer
- * complains.
- * @param bootedAt when the machine of an instance was, as `Date.now()` has it.
+ * Returns the instances that fail their load balancer health check after the grace period. Groups are queried only for
+ * unhealthy targets.
+ * @param bootedAt returns an instance's boot time in ms since the epoch.
  */
 export async function illInstances(
   { moto, balancers }: Pick<World, 'moto'> & { readonly balancers: Balancers },

@@ -1,4 +1,4 @@
-/** A night of AWS Backup in a rehearsal: moto learns of the snapshots, and their files are copied. */
+/** Emulates a nightly AWS Backup run: creates snapshots in moto and copies the Cassandra volume files. */
 
 import * as z from 'zod';
 import type { World } from '../world.ts';
@@ -22,9 +22,10 @@ export async function backUp(
       await ask('DescribeTags', { Filters: [{ Name: 'resource-id', Values: [volumeId] }] }),
     );
     const TagSpecifications = [{ ResourceType: 'snapshot', Tags: all.filter(({ Key }) => !Key.startsWith('aws:')) }];
-    // A snapshot is of one moment, and a copy takes its time.
+    // Freeze the container, so that the slow file copy is a point-in-time snapshot.
     await whileFrozen(name, async () => {
-      // Writes all that the file system holds back. It does not stay frozen, which would outlast a machine that is killed, and the rehearsal.
+      // Freezing the file system flushes it. Unfreeze it immediately, because a frozen file system would outlive a
+      // killed container and the rehearsal.
       const mounted = `/proc/${leader}/root/var/lib/cassandra`;
       await command('sh', '-c', 'fsfreeze --freeze "$0" && fsfreeze --unfreeze "$0"', mounted);
       const made = await ask('CreateSnapshot', { VolumeId: volumeId, TagSpecifications });

@@ -1,27 +1,30 @@
-/** Runs programs of this computer, and of machines, in bounded time. */
+/** Runs commands with a timeout, on the host or inside an instance's container. */
 
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Ended } from '../world.ts';
 
 const COMMAND_MS_MAX = 60_000;
-/** Of either output of a command in a machine; what comes later is left out. */
+/** The limit for each of stdout and stderr in a container. Further output is discarded. */
 const OUTPUT_BYTES_MAX = 1_048_576;
-/** What `timeout` of coreutils ends with. */
+/** The exit code of coreutils `timeout`. */
 const EXIT_TIMED_OUT = 124;
-/** As units have it there. Node trusts the rehearsal's authority only when it is told to read the system's store. */
+/** Matches the environment of systemd units. Node needs NODE_USE_SYSTEM_CA to trust the rehearsal's CA. */
 const MACHINE_ENVIRONMENT = {
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
   HOME: '/root',
   LANG: 'C.UTF-8',
   NODE_USE_SYSTEM_CA: '1',
-  // Operators' commands ask each ring node every few seconds, by a program whose start is most of its work.
+  // Operator commands poll each Cassandra node every few seconds with a program whose run time is mostly startup.
   NODE_COMPILE_CACHE: '/var/cache/rehearsal',
 };
 
 const execute = promisify(execFile);
 
-/** Runs a program of this computer. @returns what it printed. @throws Error with its error output. */
+/**
+ * Runs a program on the host and returns its stdout.
+ * @throws Error with its stderr.
+ */
 export async function command(name: string, ...parameters: readonly string[]): Promise<string> {
   try {
     return (await execute(name, [...parameters], { timeout: COMMAND_MS_MAX })).stdout;
@@ -31,10 +34,13 @@ export async function command(name: string, ...parameters: readonly string[]): P
   }
 }
 
-/** Runs a shell command as root in the container of a process. At the limit, it ends with whatever it started, unless that left its process group. */
+/**
+ * Runs a shell command as root in the container whose init process is `leader`. On timeout, its whole process group is
+ * killed.
+ */
 export async function runInside(leader: number, shellCommand: string, secondsMax: number): Promise<Ended> {
   const parameters = [`--target=${leader}`, '--all', '--wdns=/root', '/bin/sh', '-c', shellCommand];
-  // A process group of its own, which can be ended as a whole.
+  // `detached` creates a process group that can be killed as a unit.
   const child = spawn('nsenter', parameters, {
     env: MACHINE_ENVIRONMENT,
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -45,7 +51,7 @@ export async function runInside(leader: number, shellCommand: string, secondsMax
   const timer = setTimeout(() => {
     timedOut = true;
     if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
-    // A process that left the group may hold the pipes for ever.
+    // A process that left the group could keep the pipes open forever.
     child.stdout.destroy();
     child.stderr.destroy();
   }, secondsMax * 1000);
@@ -55,7 +61,7 @@ export async function runInside(leader: number, shellCommand: string, secondsMax
       child.once('close', resolve);
     });
     if (!timedOut) return { code: code ?? EXIT_TIMED_OUT, stdout: stdout(), stderr: stderr() };
-    return { code: EXIT_TIMED_OUT, stdout: stdout(), stderr: `${stderr()}ended after ${secondsMax} s\n` };
+    return { code: EXIT_TIMED_OUT, stdout: stdout(), stderr: `${stderr()}timed out after ${secondsMax} s\n` };
   } finally {
     clearTimeout(timer);
   }

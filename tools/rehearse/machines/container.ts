@@ -1,4 +1,4 @@
-/** One container with real systemd, on a root file system and in a network namespace that are there already. */
+/** Boots a systemd-nspawn container on an existing root file system and network namespace. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,52 +8,55 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { command } from './command.ts';
 import { BOOTING_NICENESS } from './precedence.ts';
 
-/** Its first process is there in a fifth of a second, and later when twenty others start. */
+/** The init process normally appears within 200 ms, but takes longer while twenty containers start. */
 const LEADER_MS_MAX = 60_000;
 const POLL_MS = 50;
-/** Cassandra writes its memory to disk; each unit has a limit of its own, and EC2 waits for minutes. */
+/** Allows Cassandra to flush to disk. Each unit also has its own stop timeout, and EC2 waits for minutes. */
 const SHUT_DOWN_MS_MAX = 90_000;
 const CGROUPS = '/sys/fs/cgroup';
 
 export interface Container {
-  /** Its first process, by which its namespaces are entered. */
+  /** The PID of the init process, for use with `nsenter`. */
   readonly leader: number;
   readonly ended: Promise<void>;
-  /** Orderly, in bounded time. */
+  /** Shuts down gracefully, and kills the container after a timeout. */
   shutDown(): Promise<void>;
-  /** As a loss of power. */
+  /** Kills the container, like a power loss. */
   kill(): Promise<void>;
 }
 
 interface ContainerOptions {
-  /** Also that of its network namespace. */
+  /** Also the name of the network namespace. */
   readonly name: string;
   readonly hostname: string;
   readonly root: string;
-  /** What systemd says before its journal runs. */
+  /** Receives systemd's output from before journald starts. */
   readonly consoleFile: string;
 }
 
-/** Starts it. Its units are not there yet when this ends. @throws Error with the last lines of its console. */
+/**
+ * Starts the container. Resolves before its units have started.
+ * @throws Error with the last lines of console output.
+ */
 export async function startContainer({ name, hostname, root, consoleFile }: ContainerOptions): Promise<Container> {
   const cgroup = cgroupOf(name);
   mkdirSync(cgroup, { recursive: true });
   const console = openSync(consoleFile, 'w');
   const nspawn = [
     ...['systemd-nspawn', '--quiet', `--directory=${root}`, '--boot', `--machine=${name}`, `--hostname=${hostname}`],
-    // There is no systemd outside that could be told.
+    // The sandbox has no systemd to register with.
     ...['--register=no', '--keep-unit', '--link-journal=no', '--resolv-conf=off', '--timezone=off', '--console=pipe'],
-    // Ring nodes set up the address that outlives them.
+    // Cassandra nodes configure their persistent network interface themselves.
     '--capability=CAP_NET_ADMIN',
   ];
-  // Not by `--network-namespace-path`: /sys would show another namespace's links.
+  // Use nsenter, because with `--network-namespace-path` /sys would show another namespace's interfaces.
   const entered = 'echo 0 >"$1/cgroup.procs"; shift; exec "$@"';
   const nice = ['nice', `--adjustment=${BOOTING_NICENESS}`];
   const parameters = ['-c', entered, 'sh', cgroup, ...nice, 'nsenter', `--net=/run/netns/${name}`, ...nspawn];
   const child = spawn('/bin/sh', parameters, {
     env: { PATH: process.env['PATH'], SYSTEMD_NSPAWN_API_VFS_WRITABLE: 'network' },
     stdio: ['ignore', console, console],
-    // Precedence goes by sessions, and this one has its own.
+    // The kernel's autogroup scheduling is per session, so each container gets its own.
     detached: true,
   });
   closeSync(console);
@@ -89,24 +92,26 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
   };
 }
 
-/** The folder of a container's cgroup. */
+/** Returns the directory of a container's cgroup. */
 export function cgroupOf(name: string): string {
   return `${CGROUPS}/${name}`;
 }
 
-/** No process of a container runs meanwhile. It can be killed all the same. */
+/** Runs `work` while the container's processes are frozen. A frozen container can still be killed. */
 export async function whileFrozen(name: string, work: () => Promise<void>): Promise<void> {
   const file = `${cgroupOf(name)}/cgroup.freeze`;
   await writeFile(file, '1');
   try {
     await work();
   } finally {
-    // Gone with a machine that was killed meanwhile.
+    // The cgroup is gone if the container was killed in the meantime.
     await writeFile(file, '0').catch(() => undefined);
   }
 }
 
-/** The child of systemd-nspawn that is systemd: its namespaces are complete once it runs another program than its parent. */
+/**
+ * Waits for the init process. Its namespaces are fully set up once the child of systemd-nspawn has executed systemd.
+ */
 async function leaderOf(parent: number, hasEnded: () => boolean): Promise<number | undefined> {
   const deadline = Date.now() + LEADER_MS_MAX;
   while (!hasEnded() && Date.now() < deadline) {
@@ -138,11 +143,11 @@ function signal(pid: number, name: NodeJS.Signals): void {
   try {
     process.kill(pid, name);
   } catch {
-    // It ended in this moment.
+    // The process has already exited.
   }
 }
 
-/** An empty cgroup is removed from within, and soon after its last process. */
+/** Removes a cgroup tree depth-first. Retries, because a cgroup stays busy briefly after its last process exits. */
 async function removeCgroup(cgroup: string): Promise<void> {
   for (let attempt = 0; attempt < 20; attempt += 1) {
     const removed = await command('find', cgroup, '-depth', '-type', 'd', '-exec', 'rmdir', '{}', '+').then(

@@ -1,4 +1,4 @@
-/** The machines that are here, and the steps that make them what moto says. */
+/** Tracks the local containers and runs the steps that reconcile them with moto's instances. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Balancers, Network, World } from '../world.ts';
@@ -10,57 +10,57 @@ import { nextSteps, type Standing, type Step } from './plan.ts';
 import { givePrecedence } from './precedence.ts';
 import { createTurns } from './turns.ts';
 
-/** After a failure, and before a machine is replaced that was only just booted: what fails at once may fail for ever. */
+/** The delay after a failed step, and the minimum time from boot to replacement. It prevents tight crash loops. */
 const PAUSE_MS = 5000;
-/** Machines that boot at once: more would make each other wait. */
+/** The maximum number of concurrent boots. More would only compete for CPU. */
 const BOOTS_MAX = 4;
 /** Auto Scaling does not react at once either. On a busy host, each replacement would make more instances miss their health checks. */
 const REPLACE_AFTER_MS = 30_000;
 
 interface Member {
   readonly name: string;
-  /** As moto had it when it was first seen. */
+  /** Moto's description of the instance when it was first seen. */
   readonly instance: Instance;
-  /** Undefined until it is known what it is made of. */
+  /** Undefined until the image and launch settings have been resolved. */
   local: LocalMachine | undefined;
-  /** The step that is being done for it. */
+  /** The step in progress. */
   work: Promise<void> | undefined;
-  /** Not booted yet, or shut down because moto says that its instance is stopped. */
+  /** Not booted yet, or shut down because the instance is stopped in moto. */
   isDown: boolean;
-  /** By an operator, who may start it again: Auto Scaling is to leave it alone. */
+  /** An operator stopped the instance, so Auto Scaling must not replace it. */
   isHeld: boolean;
-  /** Its instance is terminated, and this machine goes next. */
+  /** The instance is terminated, and its container is about to be removed. */
   isGivenUp: boolean;
-  /** As its balancer said at the last look. */
+  /** Whether the load balancer reported it healthy at the last poll. */
   serves: boolean;
-  /** Since when it has failed the health check of its Auto Scaling group without a break. */
+  /** The start of the current run of failed Auto Scaling health checks. */
   unhealthySince?: number | undefined;
-  /** The last failure that was told. */
+  /** The last error that was logged, to suppress repeats. */
   fault: string;
 }
 
 export interface Fleet {
   readonly members: ReadonlyMap<string, Member>;
-  /** Compares once, and begins what is missing. A member is busy until its step is done. */
+  /** Compares the containers with moto once and starts the required steps. A member is busy until its step finishes. */
   look(): Promise<void>;
-  /** Begins nothing any more, and ends all machines, orderly. */
+  /** Stops booting containers and shuts them all down gracefully. */
   close(): Promise<void>;
 }
 
 interface FleetParts {
   readonly network: Pick<Network, 'isLost'>;
   readonly balancers: Balancers;
-  /** The only region whose services run. @default - all run */
+  /** Runs services only in this region. @default - all regions */
   readonly only: string | undefined;
   readonly prepare: (name: string, instance: Instance) => Promise<LocalMachine>;
-  /** Called after each step, and when a machine ends by itself. */
+  /** Called after each step, and when a container exits. */
   readonly onStep: () => void;
 }
 
-/** What steps and looks share. */
+/** State shared between the steps and the reconciliation loop. */
 interface FleetState {
   readonly members: Map<string, Member>;
-  /** As they were at the last look. */
+  /** The instances from the last poll. */
   instances: readonly Instance[];
   isClosing: boolean;
 }
@@ -91,7 +91,7 @@ export function createFleet(world: World, parts: FleetParts): Fleet {
     } catch (error) {
       if (state.isClosing) return;
       const fault = `${member.name} could not ${step}: ${error instanceof Error ? error.message : error}`;
-      if (fault !== member.fault) process.stderr.write(`machines: ${fault}\n`);
+      if (fault !== member.fault) process.stderr.write(`instances: ${fault}\n`);
       member.fault = fault;
       await sleep(PAUSE_MS);
     }
@@ -126,7 +126,7 @@ export function createFleet(world: World, parts: FleetParts): Fleet {
       state.isClosing = true;
       const end = async (member: Member) => {
         await member.local?.end('shut down');
-        // It may have been about to boot.
+        // A boot may have been in progress.
         await member.work;
         await member.local?.end('shut down');
         await member.local?.remove();
@@ -171,14 +171,17 @@ function createSteps({ moto }: World, { network, prepare, onStep }: FleetParts, 
   };
 }
 
-/** Each time that a machine begins to serve: what it has started anew since the last time has no precedence. */
+/**
+ * Raises an instance's CPU priority each time it becomes healthy, because restarted processes have the low boot
+ * priority.
+ */
 function noteServing(members: Iterable<Member>, balancers: Balancers): void {
   const healthy = new Set(balancers.health().flatMap(({ state, targetId }) => (state === 'healthy' ? targetId : [])));
   for (const member of members) {
     const addresses = member.local?.description.links.map(({ address }) => address) ?? [];
     const served = member.serves;
     member.serves = [member.instance.id, ...addresses].some((id) => healthy.has(id));
-    // A load generator has no health check, and starts its work at any time. Without precedence it would be late.
+    // A load generator has no health check and can start work at any time. At low priority it would fall behind.
     const isGenerator = member.local !== undefined && member.instance.tags['picl-idp:role'] === 'generator';
     if ((member.serves && !served) || isGenerator) givePrecedence(cgroupOf(member.name));
   }

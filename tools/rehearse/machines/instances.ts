@@ -1,4 +1,4 @@
-/** What moto says of machines: instances that are not terminated, with their interfaces and volumes, and what they were started from. */
+/** Reads EC2 instances from moto, with their network interfaces, volumes and launch templates. */
 
 import * as z from 'zod';
 import type { Moto } from '../../moto/moto.ts';
@@ -20,21 +20,21 @@ export interface Instance {
   /** For example ip-10-40-8-4. */
   readonly hostname: string;
   readonly tags: Readonly<Record<string, string>>;
-  /** In the order of their indexes. */
+  /** Sorted by device index. */
   readonly interfaces: readonly Interface[];
-  /** Those that outlive it. */
+  /** The attached volumes, excluding the root volume. */
   readonly volumeIds: readonly string[];
 }
 
-/** What moto keeps of the launch template that an instance was started from. */
+/** The launch template settings of an instance. */
 export interface Launch {
-  /** The parameter that has the image's id: the images of a rehearsal have its name. */
+  /** The SSM parameter that holds the AMI ID. The rehearsal looks up its images by this name. */
   readonly imageParameter: string;
-  /** Decoded. */
+  /** Decoded from base64. */
   readonly userData: string;
-  /** Of its IAM role; empty without one. */
+  /** The IAM role name, or an empty string if there is no role. */
   readonly roleName: string;
-  /** What the template says of the first interface itself, and moto leaves out: empty without. */
+  /** The groups that the template sets on the primary interface, which moto ignores. May be empty. */
   readonly securityGroupIds: readonly string[];
   readonly isPublic: boolean;
 }
@@ -73,8 +73,8 @@ const instancesSchema = z.object({
 });
 
 /**
- * The instances of a region, but those that are terminated.
- * @param elasticAddresses those that stacks have: moto does not tell them from addresses that end with their machine.
+ * Returns a region's instances, excluding terminated ones.
+ * @param elasticAddresses the stacks' Elastic IPs. Moto does not distinguish them from auto-assigned public addresses.
  */
 export async function readInstances(
   moto: Moto,
@@ -134,17 +134,16 @@ const versionSchema = z.object({
 const profileSchema = z.object({ InstanceProfile: z.object({ Roles: z.array(z.object({ RoleName: z.string() })) }) });
 
 /**
- * Reads what an instance is started from: the template of its group, in the version that the group has now. Moto's tags name the template's
- * default version instead.
- * @throws RangeError for an instance of no group, which our templates never start.
+ * Reads the launch template version that the instance's group currently uses. Moto's instance tags name the default
+ * version instead.
+ * @throws RangeError if the instance is not in an Auto Scaling group, which our templates never cause.
  */
 export async function readLaunch(moto: Moto, { id, region, tags }: Instance): Promise<Launch> {
   const ask = (service: string, operation: string, parameters: object) =>
     moto.call({ service, region, operation, parameters });
   const names = { AutoScalingGroupNames: [groupOf(tags) ?? ''] };
   const [group] = groupSchema.parse(await ask('autoscaling', 'DescribeAutoScalingGroups', names)).AutoScalingGroups;
-  if (group === undefined)
-    throw new RangeError(`${id} belongs to no Auto Scaling group, so that nothing says its image`);
+  if (group === undefined) throw new RangeError(`${id} is not in an Auto Scaling group, so its image is unknown`);
   const { LaunchTemplateId, Version } = group.LaunchTemplate;
   const versions = await ask('ec2', 'DescribeLaunchTemplateVersions', { LaunchTemplateId, Versions: [Version] });
   const { LaunchTemplateData: data } = versionSchema.parse(versions).LaunchTemplateVersions[0];
@@ -163,7 +162,7 @@ export async function readLaunch(moto: Moto, { id, region, tags }: Instance): Pr
   }
 }
 
-/** The Auto Scaling group that started an instance. */
+/** Returns the name of the Auto Scaling group that launched an instance. */
 export function groupOf(tags: Instance['tags']): string | undefined {
   return tags[GROUP_TAG];
 }
@@ -177,12 +176,15 @@ const interfacesSchema = z.object({
   ),
 });
 
-/** Frees what a terminated instance had, as EC2 does: its own interface ends, and others can be attached again. Moto leaves both with it, unlike volumes. */
+/**
+ * Deletes a terminated instance's primary interface and detaches the others, as EC2 does. Moto releases only its
+ * volumes.
+ */
 export async function releaseInterfaces(moto: Moto, { id, region }: Pick<Instance, 'id' | 'region'>): Promise<void> {
   const ask = (operation: string, parameters: object) => moto.call({ service: 'ec2', region, operation, parameters });
   const filters = { Filters: [{ Name: 'attachment.instance-id', Values: [id] }] };
   const { NetworkInterfaces: left } = interfacesSchema.parse(await ask('DescribeNetworkInterfaces', filters));
-  // Moto detaches no interface that is an instance's last one, so the first one goes last.
+  // Moto cannot detach an instance's last interface, so handle the primary interface last.
   const others = left.filter(({ Attachment: { DeviceIndex: index } }) => index > 0);
   for (const { Attachment: attachment } of others) {
     await ask('DetachNetworkInterface', { AttachmentId: attachment.AttachmentId });
@@ -196,7 +198,7 @@ const typesSchema = z.object({
   InstanceTypes: z.tuple([z.object({ MemoryInfo: z.object({ SizeInMiB: z.number() }) })]),
 });
 
-/** The memory that a type of instance has. */
+/** Returns the memory size of an instance type. */
 export async function readMemoryMiB(moto: Moto, { region, type }: Pick<Instance, 'region' | 'type'>): Promise<number> {
   const parameters = { InstanceTypes: [type] };
   const answer = await moto.call({ service: 'ec2', region, operation: 'DescribeInstanceTypes', parameters });

@@ -1,4 +1,4 @@
-/** One machine of a rehearsal: its container with all that belongs to it, from the first boot until nothing of it is left. */
+/** The lifecycle of one emulated instance: its container, root file system, network interfaces and volumes. */
 
 import { existsSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
@@ -11,7 +11,10 @@ import type { Instance, Interface, Launch } from './instances.ts';
 import { mountRoot, writeMachineFiles } from './root.ts';
 import type { Volumes } from './volumes.ts';
 
-/** Systemd is there after a second, or some ten when twenty machines start; who waits for it goes on without it then. */
+/**
+ * Systemd starts in about a second, or about ten while twenty containers boot. After this timeout, `boot` returns
+ * anyway.
+ */
 const BOOT_MS_MAX = 60_000;
 const POLL_MS = 100;
 
@@ -27,27 +30,30 @@ interface MachineOptions {
 interface MachineParts {
   readonly network: Network;
   readonly volumes: Volumes;
-  /** In memory: it ends with the room. */
+  /** A tmpfs directory that disappears with the sandbox. */
   readonly folder: string;
 }
 
-/** Its methods are called one after the other, but `end`, which may come at any moment. */
+/** Methods must be called sequentially, except `end`, which may be called at any time. */
 export interface LocalMachine {
   readonly description: Machine;
-  /** From before its container boots, which asks for its metadata, until its network is gone. */
+  /** True from just before boot (when the container fetches its metadata) until its network namespace is removed. */
   readonly isThere: boolean;
-  /** Undefined while no container runs, and from the moment in which it is to end. */
+  /** The init PID. Undefined if the container is not running or is being stopped. */
   readonly leader: number | undefined;
-  /** When it was booted last, as `Date.now()` has it. */
+  /** The last boot time, in ms since the epoch. */
   readonly bootedAt: number;
   readonly volumeIds: readonly string[];
-  /** Starts it, on the disk that it had if it ran before, and waits until it is about to run its user data. @param onEnd when it ends, however it does. */
+  /**
+   * Boots the container, reusing its disk if it ran before. Resolves when the user data is about to run.
+   * @param onEnd called when the container exits for any reason.
+   */
   boot(instance: Instance, onEnd: () => void): Promise<void>;
-  /** Gives it the interfaces, volumes and elastic address that moto says it has, and takes away what it has no more. */
+  /** Updates the interfaces, volumes and Elastic IP to match the instance in moto. */
   adjust(instance: Instance): Promise<void>;
-  /** Orderly, or as a failure of hardware: then its peers hear nothing more of it. */
+  /** Stops the container. `killed` emulates a hardware failure, so peers receive no further packets. */
   end(how: 'shut down' | 'killed'): Promise<void>;
-  /** Takes away all that it had, once it has ended. */
+  /** Deletes the root file system of a stopped container. */
   remove(): Promise<void>;
 }
 
@@ -122,7 +128,8 @@ export function createMachine(options: MachineOptions, { network, volumes, folde
     boot: async (instance, onEnd) => {
       bootedAt = Date.now();
       const primary = instance.interfaces.slice(0, 1).map(linkOf);
-      // Said before it is done: what fails half way is taken away again, and a machine asks for its metadata as soon as it boots.
+      // Set the state first, so that a partial failure is cleaned up and metadata requests succeed as soon as the
+      // container boots.
       hasHost = true;
       links = primary;
       await network.addHost(name, primary);

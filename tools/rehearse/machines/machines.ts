@@ -1,6 +1,6 @@
 /**
- * Containers that follow what moto says of instances, interfaces and volumes. One loop compares the two and does what is missing, whoever asked for it: a
- * machine, an operator, Auto Scaling, or a person who kills a machine.
+ * Runs one container per EC2 instance in moto. A single reconciliation loop applies all changes to instances,
+ * interfaces and volumes, whether they come from an instance, an operator or Auto Scaling.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -15,33 +15,33 @@ import { named } from './named.ts';
 import { createPreparation } from './prepare.ts';
 import { createVolumes } from './volumes.ts';
 
-/** Moto needs some 20 ms of a processor to list the instances of a region. */
+/** Listing a region's instances costs moto about 20 ms of CPU time. */
 const LOOK_EVERY_MS = 500;
 const POLL_MS = 50;
-/** Cassandra's own limit for its end is the longest. */
+/** Covers the longest stop timeout, which is Cassandra's. */
 const WAIT_MS_MAX = 120_000;
-/** Systemd needs some seven in each container, and the usual 128 are not enough for twenty. */
+/** Systemd uses about seven inotify instances per container, so the default of 128 is too low for twenty containers. */
 const INOTIFY_INSTANCES_MIN = 1024;
 const INOTIFY_FILE = '/proc/sys/fs/inotify/max_user_instances';
-/** Of the room, in memory: what machines write outside of their volumes ends with them. */
+/** On the sandbox's tmpfs. Anything that an instance writes outside its volumes is discarded with it. */
 const MEMORY_FOLDER = '/run/machines';
 
 interface MachinesOptions {
   readonly network: Network;
   readonly balancers: Balancers;
-  /** The folder of each image's root file system, by the parameter that launch templates name. */
+  /** Image directories by the SSM parameter that launch templates reference. */
   readonly images: ReadonlyMap<string, string>;
-  /** Keeps the volumes: those of an earlier rehearsal are found again. */
+  /** The directory for volume files. Volumes of a previous rehearsal are reused. */
   readonly folder: string;
-  /** The only region whose services run: of others there are the ring nodes alone. @default - all run */
+  /** Runs services only in this region. Other regions run only Cassandra nodes. @default - all regions */
   readonly only?: string | undefined;
-  /** Called after machines came or went, or got another interface. */
+  /** Called after an instance has started, stopped or gained an interface. */
   readonly onChange: () => void;
 }
 
 export async function openMachines(world: World, options: MachinesOptions): Promise<Machines> {
   const { network, balancers, images, folder, only, onChange } = options;
-  // It stays: another rehearsal may need it, and it only is a limit.
+  // The limit is not restored afterwards, because another rehearsal may depend on it.
   if (Number(readFileSync(INOTIFY_FILE, 'utf8')) < INOTIFY_INSTANCES_MIN) {
     writeFileSync(INOTIFY_FILE, String(INOTIFY_INSTANCES_MIN));
   }
@@ -76,7 +76,7 @@ export async function openMachines(world: World, options: MachinesOptions): Prom
     },
     run: async (instanceId, command, secondsMax) => {
       const leader = locals().find(({ description }) => description.instanceId === instanceId)?.leader;
-      if (leader === undefined) throw new RangeError(`the machine ${instanceId} does not run`);
+      if (leader === undefined) throw new RangeError(`instance ${instanceId} is not running`);
       return runInside(leader, command, secondsMax);
     },
     kill: async (name) => called(name).local?.end('killed'),
@@ -102,12 +102,12 @@ export async function openMachines(world: World, options: MachinesOptions): Prom
   };
 }
 
-/** A look that fails is told once, and the next one may do better. */
+/** Reconciles until aborted. An error is logged once and does not stop the loop. */
 async function follow(look: () => Promise<void>, signal: AbortSignal): Promise<void> {
   let told = '';
   while (!signal.aborted) {
     await look().catch((error: unknown) => {
-      if (!signal.aborted && String(error) !== told) process.stderr.write(`machines: ${String(error)}\n`);
+      if (!signal.aborted && String(error) !== told) process.stderr.write(`instances: ${String(error)}\n`);
       told = String(error);
     });
     await sleep(LOOK_EVERY_MS, undefined, { signal }).catch(() => undefined);

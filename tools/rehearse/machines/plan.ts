@@ -1,21 +1,26 @@
-/** Decides what must happen for machines to be as moto says. Pure functions, which forget everything: the next look decides anew. */
+/** Pure functions that compute the steps needed to make the local containers match moto's instances. */
 
 import type { Link, TargetHealth } from '../world.ts';
 import type { Instance } from './instances.ts';
 
 const ROLE_TAG = 'picl-idp:role';
 const MACHINE_TAG = 'picl-idp:machine';
-/** Their numbers go on from region to region, so that a name needs none. */
+/** Cassandra nodes are numbered across regions, so their names need no region suffix. */
 const NUMBERED_ACROSS_REGIONS = 'ring-node';
 
-/** A machine as it is on this computer. */
+/** The local state of an instance's container. */
 export interface Standing {
   readonly name: string;
-  /** As it was when the machine was first seen. */
+  /** Moto's description of the instance when it was first seen. */
   readonly instance: Instance;
-  /** `busy` while a step is done for it. `ended`: by itself, or by a failure. `down`: shut down because moto says that it is stopped. */
+  /**
+   * `busy`: a step is in progress.
+   * `down`: shut down because the instance is stopped in moto.
+   * `ended`: exited or crashed.
+   * `given up`: terminated and awaiting removal.
+   */
   readonly state: 'busy' | 'up' | 'down' | 'ended' | 'given up';
-  /** An operator stopped it: Auto Scaling is to leave it alone. */
+  /** An operator stopped the instance, so Auto Scaling must not replace it. */
   readonly isHeld: boolean;
   readonly links: readonly Pick<Link, 'macAddress' | 'elasticAddress'>[];
   readonly volumeIds: readonly string[];
@@ -25,13 +30,15 @@ export interface Step {
   readonly name: string;
   readonly instance: Instance;
   /**
-   * `boot`: for the first time, or again after it was stopped. `adjust`: gives it the interfaces, volumes and elastic address that it has at moto. `replace`: ends the instance
-   * at moto, which starts another one. `remove`: its instance is terminated, and nothing of it is left afterwards.
+   * `boot`: starts a new or stopped container.
+   * `adjust`: applies the interfaces, volumes and Elastic IP from moto.
+   * `replace`: terminates the instance in moto, which launches another.
+   * `remove`: cleans up after a terminated instance.
    */
   readonly step: 'boot' | 'adjust' | 'shut down' | 'replace' | 'remove';
 }
 
-/** The next step of each machine that needs one. */
+/** Returns the next step for each instance that needs one. */
 export function nextSteps(instances: readonly Instance[], machines: readonly Standing[]): readonly Step[] {
   const steps = machines.flatMap((machine) => stepOf(machine, instances) ?? []);
   const taken = new Set(machines.map(({ name }) => name));
@@ -39,7 +46,7 @@ export function nextSteps(instances: readonly Instance[], machines: readonly Sta
   for (const instance of instances) {
     if (known.has(instance.id) || instance.state !== 'running') continue;
     const name = nameOf(instance, taken);
-    // The machine that had the name is still shutting down.
+    // The previous instance with this name is still shutting down.
     if (name === undefined) continue;
     taken.add(name);
     steps.push({ step: 'boot', name, instance });
@@ -71,8 +78,9 @@ function isSame(some: readonly string[], others: readonly string[]): boolean {
 }
 
 /**
- * What people call a machine: `ring-1`, `log-router-1.us-east-1`, or the smallest free number of its role, `webhead-2.us-east-1`.
- * @returns undefined when another machine still has the only name that it may have.
+ * Returns a display name: either a fixed one (`ring-1`, `log-router-1.us-east-1`), or the role with its lowest free
+ * number (`webhead-2.us-east-1`).
+ * @returns undefined if the fixed name is still in use.
  */
 export function nameOf(
   { tags, region }: Pick<Instance, 'tags' | 'region'>,
@@ -88,7 +96,7 @@ export function nameOf(
   }
 }
 
-/** The subnet for a group's next machine: the one with the fewest, and the first of those. */
+/** Picks the first available subnet with the fewest instances for a group's next launch. */
 export function subnetForNext(
   subnetIds: readonly string[],
   used: readonly string[],
@@ -99,7 +107,7 @@ export function subnetForNext(
   return (open.length > 0 ? open : subnetIds).toSorted((one, other) => count(one) - count(other))[0];
 }
 
-/** Whether a balancer calls a machine unhealthy. */
+/** Returns whether one of the target groups reports the instance as unhealthy. */
 export function isUnhealthy(
   { id, interfaces }: Pick<Instance, 'id' | 'interfaces'>,
   targetGroupArns: readonly string[],

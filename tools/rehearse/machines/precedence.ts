@@ -1,15 +1,18 @@
 /**
- * Machines that serve go before those that boot. On AWS each has processors of its own; here four that boot would take most of two, and a sign-in
- * would wait ten seconds for its password to be stretched.
+ * Gives serving instances CPU priority over booting ones. Unlike on AWS, all instances share the host's CPUs: four
+ * booting instances would use most of two cores and delay a sign-in's password hashing by ten seconds.
  */
 
 import { globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 
-/** Of all that a machine starts, until it serves. */
+/** The nice value of an instance's processes until it is healthy. */
 export const BOOTING_NICENESS = 7;
 
-/** Has all that runs in a machine go before machines that boot; also a stretcher, which is to yield to its own machine alone. */
+/**
+ * Raises the priority of every process in a container. This includes the password hasher, which should yield only to
+ * its own instance.
+ */
 export function givePrecedence(cgroup: string): void {
   for (const file of globSync(`${cgroup}/**/cgroup.procs`)) {
     unlessEnded(() => {
@@ -20,11 +23,12 @@ export function givePrecedence(cgroup: string): void {
 
 function raise(pid: string): void {
   for (const thread of readdirSync(`/proc/${pid}/task`)) unlessEnded(() => setPriority(Number(thread), 0));
-  // Where the kernel shares processors by sessions, the niceness of a thread counts within its unit alone. Others have no such file.
+  // With autogroup scheduling, a thread's nice value applies only within its session. Kernels without autogroups lack
+  // this file.
   writeFileSync(`/proc/${pid}/autogroup`, String(-BOOTING_NICENESS));
 }
 
-/** Units, processes and threads end at any moment. */
+/** Ignores the errors caused by a unit, process or thread that has just exited. */
 function unlessEnded(work: () => void): void {
   try {
     work();

@@ -1,4 +1,4 @@
-/** Finds out what a new instance is made of: its image, with the rehearsal's layer, its settings, memory and name server. */
+/** Resolves a new instance's image layers, launch settings, memory size and DNS server. */
 
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,13 +11,13 @@ import type { Volumes } from './volumes.ts';
 interface PrepareOptions {
   readonly network: Network;
   readonly volumes: Volumes;
-  /** The folder of each image's root file system, by the parameter that launch templates name. */
+  /** Image directories by the SSM parameter that launch templates reference. */
   readonly images: ReadonlyMap<string, string>;
-  /** In memory: it ends with the room. */
+  /** A tmpfs directory that disappears with the sandbox. */
   readonly folder: string;
 }
 
-/** @returns a function that describes a machine, and starts nothing yet. */
+/** @returns a function that configures an instance's container without starting it. */
 export function createPreparation(
   { moto, registry, authority }: World,
   { images, folder, ...parts }: PrepareOptions,
@@ -29,7 +29,7 @@ export function createPreparation(
     const launch = await readLaunch(moto, instance);
     const image = images.get(launch.imageParameter);
     if (image === undefined)
-      throw new RangeError(`${name} needs the image ${launch.imageParameter}, which nobody made`);
+      throw new RangeError(`${name} needs the image ${launch.imageParameter}, which has not been built`);
     const layer = await once(layers, image, async () => {
       const own = await mkdtemp(join(folder, 'layer-'));
       return makeLayer(image, { folder: own, certificate: authority.certificate });
@@ -44,7 +44,7 @@ export function createPreparation(
   };
 }
 
-/** What is asked for by several at once, and made for the first of them. What failed is made anew for the next who asks. */
+/** Shares one promise per key between callers. A rejected promise is evicted, so that the next caller retries. */
 function once<Value>(made: Map<string, Promise<Value>>, key: string, make: () => Promise<Value>): Promise<Value> {
   const known = made.get(key);
   if (known !== undefined) return known;
@@ -54,9 +54,12 @@ function once<Value>(made: Map<string, Promise<Value>>, key: string, make: () =>
   return value;
 }
 
-/** AWS answers names at the third address of each network's range. @param network for example 10.40.0.0/16. */
+/**
+ * Returns the VPC resolver's address, which is the base of the CIDR block plus two.
+ * @param network for example 10.40.0.0/16.
+ */
 export function nameServerOf(network: string): string {
   const [, start, last] = /^(\d+\.\d+\.\d+\.)(\d+)\/\d+$/.exec(network) ?? [];
-  if (start === undefined) throw new RangeError(`the range of a network must be like 10.40.0.0/16, got ${network}`);
+  if (start === undefined) throw new RangeError(`expected a CIDR block such as 10.40.0.0/16, got ${network}`);
   return `${start}${Number(last) + 2}`;
 }

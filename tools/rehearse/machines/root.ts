@@ -1,4 +1,7 @@
-/** The root file system of a machine: its image, below a thin layer of the rehearsal's own, which the product knows nothing of, below what the machine writes. */
+/**
+ * Builds an instance's overlay root file system from three layers: the image, a thin rehearsal layer that the product
+ * is unaware of, and a writable layer.
+ */
 
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -6,17 +9,20 @@ import { SMALL_SIZING } from '../../../app/cassandra-node/configuration/descript
 import { QUICK_START } from '../../../app/cassandra-node/configuration/java-arguments.ts';
 import { command } from './command.ts';
 
-/** As the tests' ring has them. Java reads this variable last, so that it stands above the node's own file of arguments, which takes half of a machine's memory. */
+/**
+ * The same JVM sizing as the test cluster. Java reads _JAVA_OPTIONS last, so it overrides the node's argument file,
+ * which takes half of the instance's memory.
+ */
 const CASSANDRA_JAVA_OPTIONS = [
   ...[`-Xms${SMALL_SIZING.heapMiB}M`, `-Xmx${SMALL_SIZING.heapMiB}M`],
   `-XX:MaxDirectMemorySize=${SMALL_SIZING.directMemoryMiB}M`,
   ...['-XX:-UseG1GC', '-XX:+UseSerialGC', '-XX:-AlwaysPreTouch'],
   ...QUICK_START,
-  // Reading rights anew is most of what an idle node does, and six of them share two processors.
+  // Refreshing permissions is most of an idle node's work, and six nodes share two cores.
   ...['-Dcassandra.config.allow_system_properties=true', '-Dcassandra.settings.permissions_update_interval=8s'],
 ].join(' ');
 
-/** Programs, and people who look, are to see the memory that the type of instance has. */
+/** Overrides /proc/meminfo to show the memory of the instance type. */
 const MEMORY_MOUNT = `[Unit]
 Description=Memory of this type of instance
 DefaultDependencies=no
@@ -27,7 +33,10 @@ Where=/proc/meminfo
 Type=none
 Options=bind
 `;
-/** Once, at the first boot, as cloud-init does. Its output is in the journal, and a failure makes the machine `degraded`. */
+/**
+ * Runs the user data on first boot, like cloud-init. Output goes to the systemd journal, and a failure leaves the
+ * system `degraded`.
+ */
 const USER_DATA_UNIT = `[Unit]
 Description=User data of this instance
 ConditionPathExists=!/var/lib/rehearsal/user-data
@@ -55,8 +64,9 @@ mv /var/lib/rehearsal/user-data.part /var/lib/rehearsal/user-data
 exec /var/lib/rehearsal/user-data
 `;
 /**
- * What systemd-networkd does when cloud-init hands it an attached interface, right after the user data: it replaces the address by one with
- * the subnet's prefix, and the kernel drops the routes of the old one. Images turn that off; here it always happens, so that nodes must recover.
+ * Emulates cloud-init's interface hotplug right after the user data. Systemd-networkd re-adds the address with the
+ * subnet's prefix, and the kernel drops the routes of the old address. Our images disable hotplug, but the rehearsal
+ * always runs it to test that nodes recover.
  */
 const HOTPLUG_SCRIPT = `#!/bin/sh
 set -eu
@@ -73,17 +83,17 @@ const AUTHORITY_FILE = 'usr/local/share/ca-certificates/rehearsal.crt';
 const LAYER_FILES: Readonly<Record<string, string>> = {
   'etc/systemd/system/rehearsal-user-data.service': USER_DATA_UNIT,
   'etc/systemd/system/proc-meminfo.mount': MEMORY_MOUNT,
-  // Node reads the system's store of certificates only when it is told to.
+  // Node does not use the system CA store by default.
   'etc/systemd/system.conf.d/rehearsal.conf': '[Manager]\nDefaultEnvironment=NODE_USE_SYSTEM_CA=1\n',
-  // Journals lie in memory here.
+  // The systemd journal is on a tmpfs here.
   'etc/systemd/journald.conf.d/rehearsal.conf': '[Journal]\nSystemMaxUse=64M\n',
-  // A container may not set the clock: chrony only measures it.
+  // A container cannot set the clock, so chrony only measures the offset.
   'etc/default/chrony': 'DAEMON_OPTS="-F 1 -x"\n',
   'etc/systemd/system/chrony.service.d/rehearsal.conf': '[Unit]\nConditionCapability=\n',
-  // Units with a /proc of their own do not see that mount, but the memory of this computer.
+  // Units with a private /proc would otherwise see the host's memory.
   'etc/systemd/system/picl-idp-.service.d/rehearsal.conf':
     '[Service]\nBindReadOnlyPaths=/etc/rehearsal/meminfo:/proc/meminfo\n',
-  // The programs of the box get this variable from it, and not the other.
+  // The box passes this variable to its child processes, but not NODE_USE_SYSTEM_CA.
   'etc/systemd/system/picl-idp-box.service.d/rehearsal.conf': `[Service]\nEnvironment=NODE_EXTRA_CA_CERTS=/${AUTHORITY_FILE}\n`,
   'etc/systemd/system/picl-idp-cassandra.service.d/rehearsal.conf': `[Service]\nEnvironment="_JAVA_OPTIONS=${CASSANDRA_JAVA_OPTIONS}"\n`,
 };
@@ -93,7 +103,10 @@ const WANTED = [
   ['sysinit.target', 'proc-meminfo.mount'],
 ] as const;
 
-/** Makes the layer over an image. @param certificate of the authority that machines trust. */
+/**
+ * Creates the rehearsal layer for an image.
+ * @param certificate the CA certificate that instances must trust.
+ */
 export async function makeLayer(
   image: string,
   { folder, certificate }: { folder: string; certificate: string },
@@ -111,7 +124,7 @@ export async function makeLayer(
   return layer;
 }
 
-/** As `update-ca-certificates` would, which needs seconds of a processor to look at all others again. */
+/** Installs one CA certificate. `update-ca-certificates` would spend seconds of CPU time on all the others. */
 async function trust(certificate: string, { image, layer }: { image: string; layer: string }): Promise<void> {
   const own = join(layer, AUTHORITY_FILE);
   await write(own, certificate);
@@ -128,13 +141,16 @@ interface MachineFiles {
   readonly memoryMiB: number;
 }
 
-/** Writes what differs from machine to machine. @param upper what the machine writes to. */
+/**
+ * Writes the per-instance files.
+ * @param upper the writable overlay layer.
+ */
 export async function writeMachineFiles(
   upper: string,
   { hostname, address, nameServer, memoryMiB }: MachineFiles,
 ): Promise<void> {
   await write(join(upper, 'etc/hostname'), `${hostname}\n`);
-  // On Ubuntu, systemd's resolver knows the machine's own name.
+  // On Ubuntu, systemd-resolved resolves the local host name. This entry does the same.
   await write(join(upper, 'etc/hosts'), `127.0.0.1 localhost\n::1 localhost\n${address} ${hostname}\n`);
   await write(join(upper, 'etc/resolv.conf'), `nameserver ${nameServer}\n`);
   const [total, free] = [memoryMiB * 1024, Math.round(memoryMiB * 1024 * 0.75)];
@@ -151,7 +167,7 @@ export async function writeMachineFiles(
   await write(join(upper, 'etc/rehearsal/meminfo'), text.join(''));
 }
 
-/** Mounts layers over each other, the uppermost first. */
+/** Mounts the overlay. `lower` lists the topmost layer first. */
 export async function mountRoot(
   lower: readonly string[],
   { folder, upper }: { readonly folder: string; readonly upper: string },

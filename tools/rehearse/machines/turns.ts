@@ -1,6 +1,6 @@
-/** Lets so many do something at once, and the others wait, in the order in which they came. */
+/** A FIFO concurrency limiter. */
 
-/** @returns a function that does something as soon as it is its turn. */
+/** @returns a function that runs a task as soon as a slot is free. */
 export function createTurns(atOnceMax: number): <Value>(work: () => Promise<Value>) => Promise<Value> {
   const waiting: (() => void)[] = [];
   let free = atOnceMax;

@@ -1,4 +1,4 @@
-/** The volumes and snapshots of EC2 as sparse files. Those of volumes outlive machines and rehearsals. */
+/** Stores EBS volumes and snapshots as sparse files. Volume files outlive instances and rehearsals. */
 
 import { createCipheriv } from 'node:crypto';
 import { closeSync, existsSync, ftruncateSync, openSync, rmSync, writeSync } from 'node:fs';
@@ -23,13 +23,13 @@ const describedSchema = z.object({
 });
 
 export interface VolumeFiles {
-  /** Makes it unless it is there, whether a stack has the volume or an operator made it. */
+  /** Returns a volume's file, creating it if necessary. The volume need not belong to a stack. */
   fileOf(volumeId: string, region: string): Promise<string>;
-  /** Keeps what a volume has now. Nothing may write to it meanwhile. */
+  /** Copies the volume's current content. The caller must prevent concurrent writes. */
   snapshot(snapshotId: string, of: { readonly volumeId: string; readonly region: string }): Promise<void>;
 }
 
-/** @param folder keeps a file for each volume, by its tag: moto gives other ids after each start. */
+/** @param folder holds one file per volume. Files are named by tag, because moto assigns new IDs on every start. */
 export function createVolumeFiles({ moto }: Pick<World, 'moto'>, folder: string): VolumeFiles {
   const idOfFile = new Map<string, string>();
   const snapshots = join(folder, 'snapshots');
@@ -45,12 +45,12 @@ export function createVolumeFiles({ moto }: Pick<World, 'moto'>, folder: string)
     const [{ Size, SnapshotId, Tags }] = describedSchema.parse(described).Volumes;
     const name = Tags.find(({ Key }) => Key === VOLUME_TAG)?.Value.replaceAll('/', '-') ?? volumeId;
     const file = join(folder, `${region}-${name}.img`);
-    // Another volume has taken the place of the one before.
+    // A new volume has replaced the previous one with this tag.
     if (idOfFile.has(file) && idOfFile.get(file) !== volumeId) await rm(file, { force: true });
     idOfFile.set(file, volumeId);
     await mkdir(snapshots, { recursive: true });
     if (!existsSync(file)) {
-      // Half of a copy must not pass for the volume.
+      // Write to a temporary file, so that a partial copy is never mistaken for the volume.
       if (SnapshotId === '') writeNewVolume(`${file}.part`, Size * BYTES_A_GIB);
       else await command('cp', join(snapshots, SnapshotId), `${file}.part`);
       await rename(`${file}.part`, file);

@@ -1,4 +1,4 @@
-/** The volumes of EC2 as devices of the machines that have them. */
+/** Attaches emulated EBS volumes to containers as loop devices. */
 
 import { type FileHandle, open } from 'node:fs/promises';
 import type { World } from '../world.ts';
@@ -10,13 +10,13 @@ const PLUG_SECONDS_MAX = 30;
 
 export interface Volumes extends Pick<VolumeFiles, 'snapshot'> {
   /**
-   * Shows a volume to a running machine, as EC2 does: a device, and its link by serial number.
-   * @returns false while another machine has it still.
+   * Creates the device node and its by-id symlink in a running container, as on EC2.
+   * @returns false if the volume is still attached to another instance.
    */
   plug(volumeId: string, machine: Place): Promise<boolean>;
-  /** Takes the device away from a running machine. */
+  /** Removes the device from a running container. */
   unplug(volumeId: string, machine: Place): Promise<void>;
-  /** For a machine that has ended: its volumes are free. */
+  /** Releases all volumes of a stopped instance. */
   release(machineName: string): Promise<void>;
 }
 
@@ -29,11 +29,11 @@ interface Place {
 interface Plugged {
   readonly machineName: string;
   readonly device: string;
-  /** Holds the loop device, which ends with the last who has it open: with this process, however that ends. */
+  /** Keeps the loop device alive. The kernel frees it on last close, even if this process crashes. */
   readonly handle: FileHandle;
 }
 
-/** @param folder keeps their files. */
+/** @param folder the directory for the volume files. */
 export function createVolumes(world: Pick<World, 'moto'>, folder: string): Volumes {
   const plugged = new Map<string, Plugged>();
   const { fileOf, snapshot } = createVolumeFiles(world, folder);
@@ -43,7 +43,7 @@ export function createVolumes(world: Pick<World, 'moto'>, folder: string): Volum
       if (plugged.has(volumeId)) return plugged.get(volumeId)?.machineName === name;
       const loop = (await command('losetup', '--find', '--show', await fileOf(volumeId, region))).trim();
       const handle = await open(loop, 'r');
-      // In use, it is only marked to end with its last user.
+      // Detaching an open loop device only marks it for removal on last close.
       await command('losetup', '--detach', loop);
       const taken = [...plugged.values()].filter((one) => one.machineName === name).map(({ device }) => device);
       const device = [1, 2, 3, 4, 5, 6, 7, 8]
@@ -80,5 +80,5 @@ function linkOf(volumeId: string): string {
 
 async function inside(leader: number, shellCommand: string): Promise<void> {
   const { code, stderr } = await runInside(leader, shellCommand, PLUG_SECONDS_MAX);
-  if (code !== 0) throw new Error(`${shellCommand} ended with ${code}: ${stderr.trim()}`);
+  if (code !== 0) throw new Error(`${shellCommand} exited with ${code}: ${stderr.trim()}`);
 }

@@ -1,4 +1,4 @@
-/** What a name is, to whoever asks: a machine in a region's network, or somebody in the internet. */
+/** Resolves DNS queries as Route 53 would, for a client in a VPC or on the internet. */
 
 import { covers } from '../../topology/cidr.ts';
 import type { Balancer } from '../balancers/declared.ts';
@@ -15,27 +15,27 @@ export interface Answer {
   readonly name: string;
   readonly type: string;
   readonly seconds: number;
-  /** As Route 53 writes it. */
+  /** The record data in Route 53 syntax. */
   readonly value: string;
 }
 
-/** What changes while nothing is deployed. */
+/** Routing state that changes between deployments. */
 export interface Circumstances {
-  /** Of the internet's clients: the region whose answers reach them first. */
+  /** The region with the lowest latency for internet clients. */
   readonly nearestRegion: string;
   isWell(checkId: string): boolean;
   hasHealthyTargets(balancer: Balancer): boolean;
-  /** Regions and zones that are lost, such as `us-east-1a`. */
+  /** Regions and zones that are down, such as `us-east-1a`. */
   readonly lostPlaces: ReadonlySet<string>;
 }
 
-/** Longer chains of names are a mistake. */
+/** A longer CNAME chain is treated as a configuration error. */
 const ALIASES_MAX = 8;
 const AWS_SECONDS = 60;
 
 /**
- * @param region the region of the machine that asks; undefined for the internet
- * @returns nothing for a name that does not exist, and no answers for one that has none of this type
+ * @param region the region of the client's VPC, or undefined for an internet client.
+ * @returns undefined if the name does not exist (NXDOMAIN), or an empty array if it has no record of this type.
  */
 export function answer(
   names: DeclaredNames,
@@ -72,7 +72,9 @@ export function answer(
   });
 }
 
-/** Records of the private zone that holds the name in this network, and only of that one; else the public ones. */
+/**
+ * Returns the records of the most specific private zone that covers the name in this VPC, or else the public records.
+ */
 function recordsSeen(names: DeclaredNames, name: string, region: string | undefined): readonly NameRecord[] {
   const [zone] = names.privateZones
     .filter((one) => region !== undefined && one.regions.includes(region))
@@ -83,7 +85,9 @@ function recordsSeen(names: DeclaredNames, name: string, region: string | undefi
   return names.records.filter(({ zoneId }) => !isPrivate.has(zoneId));
 }
 
-/** Of records for regions: that of the nearest one that is well. When none is, Route 53 takes all of them for well. */
+/**
+ * Applies latency routing by picking the nearest healthy region. If none is healthy, Route 53 treats all as healthy.
+ */
 function choose(
   names: DeclaredNames,
   records: readonly NameRecord[],
@@ -102,7 +106,7 @@ function choose(
   return first === undefined ? [] : [first];
 }
 
-/** Addresses of what others name: the public authority, and AWS its services, balancers, search domains and machines. */
+/** Resolves names outside our zones: the public CA, AWS APIs, load balancers, OpenSearch domains and instances. */
 function othersNames(
   names: DeclaredNames,
   name: string,
@@ -118,11 +122,11 @@ function othersNames(
   if (endpoint !== undefined) return endpoint.addresses;
   const [, ...octets] = /^ip-(\d+)-(\d+)-(\d+)-(\d+)\.(?:ec2|[a-z0-9-]+\.compute)\.internal$/.exec(name) ?? [];
   if (octets.length > 0 && region !== undefined) return [octets.join('.')];
-  // A balancer that is gone has no name any more, while AWS's services are always there.
+  // The name of a deleted load balancer or domain does not resolve, but AWS API names always do.
   return name.endsWith('.amazonaws.com') && !/\.(elb|es)\.amazonaws\.com$/.test(name) ? [INTERNET.aws] : undefined;
 }
 
-/** AWS takes the address in a lost zone out of a balancer's name, unless none would be left. */
+/** AWS removes a failed zone's address from a load balancer's DNS name, unless no address would remain. */
 function balancerAddresses(names: DeclaredNames, { links, region }: Balancer, now: Circumstances): readonly string[] {
   const zones = names.networks.find((one) => one.region === region)?.zones ?? [];
   const isThere = (address: string) =>

@@ -1,4 +1,4 @@
-/** Names as the templates declare them: records, the zones that only a network sees, and what AWS itself has names for. */
+/** Reads DNS records, private hosted zones and AWS-assigned host names from the deployed templates. */
 
 import { items, members, type Properties } from '../../../operator/assembly.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
@@ -7,16 +7,16 @@ import { endpointAddresses } from '../network/aws-addresses.ts';
 import { readRegionNetworks } from '../network/declared.ts';
 import { searchLink } from '../search/declared.ts';
 
-/** All names are in small letters, without a dot at their end. */
+/** Names are lowercase and have no trailing dot. */
 export interface NameRecord {
   readonly zoneId: string;
   readonly name: string;
   readonly type: string;
   readonly seconds: number;
-  /** As Route 53 writes them. An alias has none. */
+  /** The record data in Route 53 syntax. Empty for an alias record. */
   readonly values: readonly string[];
   readonly alias: { readonly name: string; readonly needsTargets: boolean } | undefined;
-  /** Of several records with one name, that of the nearest region that is well is the answer. */
+  /** The region of a latency record. The nearest healthy region is returned. */
   readonly region: string | undefined;
   readonly checkId: string | undefined;
 }
@@ -24,7 +24,7 @@ export interface NameRecord {
 export interface PrivateZone {
   readonly id: string;
   readonly name: string;
-  /** Of the networks that see it. */
+  /** The regions of the associated VPCs. */
   readonly regions: readonly string[];
 }
 
@@ -33,20 +33,20 @@ export interface DeclaredNames {
   readonly privateZones: readonly PrivateZone[];
   readonly records: readonly NameRecord[];
   readonly balancers: readonly Balancer[];
-  /** Addresses of AWS's services inside of a region's network. */
+  /** Interface VPC endpoints. */
   readonly endpoints: readonly {
     readonly region: string;
     readonly name: string;
     readonly addresses: readonly string[];
   }[];
-  /** The search domain, by the name that AWS gives it. */
+  /** OpenSearch domains, by their AWS-assigned endpoint name. */
   readonly domains: readonly { readonly name: string; readonly address: string }[];
 }
 
-/** Ranges of a network's subnets with the zone of each, such as us-east-1a. */
+/** The CIDR block and Availability Zone of each subnet. */
 type Zones = readonly { readonly range: string; readonly zone: string }[];
 
-/** Route 53 gives the records that it makes itself as long. */
+/** The TTL that Route 53 uses for alias records. */
 const ALIAS_SECONDS = 60;
 
 export function readNames(registry: ResourceRegistry): DeclaredNames {
@@ -86,7 +86,7 @@ function readRecord(declared: Properties): NameRecord {
     alias:
       alias === undefined
         ? undefined
-        : // The console and some tools write aliases so; both names lead to the same balancer.
+        : // The AWS console and some tools add a `dualstack.` prefix, which resolves to the same load balancer.
           { name: plainName(target).replace(/^dualstack\./, ''), needsTargets: evaluates === true },
     region: typeof region === 'string' ? region : undefined,
     checkId: typeof checkId === 'string' ? checkId : undefined,

@@ -1,4 +1,4 @@
-/** Health checks of Route 53: requests from the internet that decide whose address a name has. */
+/** Emulates Route 53 health checks, which probe endpoints from the internet and control DNS failover. */
 
 import { request as requestPlain } from 'node:http';
 import { request as requestSecure } from 'node:https';
@@ -6,32 +6,32 @@ import { items, members, type Properties } from '../../../operator/assembly.ts';
 import type { Moto } from '../../moto/moto.ts';
 import { CHECKS_QUICKER } from '../balancers/configuration.ts';
 
-/** Route 53 gives a connection four seconds, and the answer two more. */
+/** Route 53 allows four seconds to connect and two more for the response. */
 const ANSWER_MS_MAX = 6000;
-/** Route 53 is one for all regions, and moto wants to hear one. */
+/** Route 53 is global, but moto requires a region. */
 const REGION = 'us-east-1';
-/** How often it looks which checks there are, and which of them somebody has changed. */
+/** How often the health check configuration is reloaded. */
 const READ_EVERY_MS = 2000;
 
 export interface HealthChecks {
-  /** A check that is new, or unknown, is well until it has failed often enough. */
+  /** A new or unknown check is healthy until it reaches its failure threshold. */
   isWell(id: string): boolean;
-  /** Reads anew which checks there are. */
+  /** Reloads the health checks from moto. */
   refresh(): Promise<void>;
   close(): void;
 }
 
-/** The address that a name has in the internet. */
+/** Resolves a name as an internet client would. */
 type Resolve = (name: string) => string | undefined;
 
 interface Check {
   config: Properties;
-  /** What its requests say, before it is turned around. */
-  answers: boolean;
-  /** Answers in a row that say otherwise. */
-  against: number;
+  /** The status from the probes, before `Inverted` is applied. */
+  isPassing: boolean;
+  /** The number of consecutive probes that contradict the current status. */
+  contraryProbes: number;
   nextAt: number;
-  isAsking: boolean;
+  isProbing: boolean;
 }
 
 export async function startHealthChecks(moto: Moto, resolve: Resolve): Promise<HealthChecks> {
@@ -42,22 +42,28 @@ export async function startHealthChecks(moto: Moto, resolve: Resolve): Promise<H
     const ids = new Set(all.map(({ Id: id }) => String(id)));
     for (const id of checks.keys()) if (!ids.has(id)) checks.delete(id);
     for (const { Id: id, HealthCheckConfig: config } of all) {
-      const known = checks.get(String(id)) ?? { answers: true, against: 0, nextAt: 0, isAsking: false, config: {} };
+      const known = checks.get(String(id)) ?? {
+        isPassing: true,
+        contraryProbes: 0,
+        nextAt: 0,
+        isProbing: false,
+        config: {},
+      };
       known.config = members(config);
       checks.set(String(id), known);
     }
   };
   const ask = async (check: Check) => {
     const { RequestInterval: seconds = 30, FailureThreshold: threshold = 3 } = check.config;
-    check.isAsking = true;
-    // A rehearsal waits for these each time that a region is lost. The answer still has the time that Route 53 gives it.
+    check.isProbing = true;
+    // Shorten the interval to speed up failover tests. The response timeout stays the same as in Route 53.
     check.nextAt = Date.now() + (Number(seconds) * 1000) / CHECKS_QUICKER;
     const answered = await answers(check.config, resolve);
-    check.isAsking = false;
-    check.against = answered === check.answers ? 0 : check.against + 1;
-    if (check.against < Number(threshold)) return;
-    check.answers = answered;
-    check.against = 0;
+    check.isProbing = false;
+    check.contraryProbes = answered === check.isPassing ? 0 : check.contraryProbes + 1;
+    if (check.contraryProbes < Number(threshold)) return;
+    check.isPassing = answered;
+    check.contraryProbes = 0;
   };
 
   await read();
@@ -65,24 +71,24 @@ export async function startHealthChecks(moto: Moto, resolve: Resolve): Promise<H
   const timer = setInterval(() => {
     if (Date.now() - readAt >= READ_EVERY_MS) {
       readAt = Date.now();
-      read().catch((error) => console.error(`health checks of names: ${error}`));
+      read().catch((error) => console.error(`Route 53 health checks: ${error}`));
     }
-    for (const check of checks.values()) if (!check.isAsking && check.nextAt <= Date.now()) void ask(check);
+    for (const check of checks.values()) if (!check.isProbing && check.nextAt <= Date.now()) void ask(check);
   }, 100);
   return {
     isWell: (id) => {
       const check = checks.get(id);
       if (check === undefined) return true;
-      // One that is switched off counts as one that answers, and is turned around all the same.
+      // A disabled check counts as passing, and `Inverted` still applies to it.
       const { Inverted: isInverted = false, Disabled: isDisabled = false } = check.config;
-      return (isDisabled === true || check.answers) !== isInverted;
+      return (isDisabled === true || check.isPassing) !== isInverted;
     },
     refresh: read,
     close: () => clearInterval(timer),
   };
 }
 
-/** One request. Route 53 looks at no certificate, and takes redirects for an answer. */
+/** Sends one probe. Like Route 53, it does not validate certificates and treats a redirect as success. */
 async function answers(config: Properties, resolve: Resolve): Promise<boolean> {
   const { Type: type, FullyQualifiedDomainName: name, IPAddress: literal, Port: port, ResourcePath: path } = config;
   if (type !== 'HTTPS' && type !== 'HTTP') throw new RangeError(`health check: got ${type}, allowed: HTTPS, HTTP`);

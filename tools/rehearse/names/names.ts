@@ -1,7 +1,4 @@
-/**
- * Names of a rehearsal: one name server, which answers each network and the internet as Route 53 would, by what the templates declare. The time, which each
- * network has beside it, is here as well.
- */
+/** Starts the rehearsal's DNS server, which emulates Route 53 for all VPCs and the internet, and its NTP server. */
 
 import { items, members } from '../../../operator/assembly.ts';
 import type { Moto } from '../../moto/moto.ts';
@@ -18,11 +15,11 @@ const PORT = 53;
 const ZONE_SECONDS = 172_800;
 
 export interface Names {
-  /** Reads records, zones and health checks anew, after stacks were made or deleted. */
+  /** Reloads records, zones and health checks after stacks have been created or deleted. */
   refresh(): Promise<void>;
-  /** Clients in the internet are nearest to this region from now on. */
+  /** Sets the region with the lowest latency for internet clients. */
   near(region: string): void;
-  /** Takes addresses in a lost region or zone out of the names of balancers, as AWS does. */
+  /** Removes the addresses in a failed region or zone from load balancer DNS names, as AWS does. */
   lose(place: string): void;
   bringBack(place: string): void;
   close(): Promise<void>;
@@ -78,7 +75,7 @@ export async function openNames(
   }
 }
 
-/** Of the public zones, which the account had before its first deploy. */
+/** Returns the NS records of the public zones, which exist before the first deployment. */
 async function readDelegations(moto: Moto): Promise<readonly NameRecord[]> {
   const listed = await moto.call({
     service: 'route53',
@@ -91,7 +88,7 @@ async function readDelegations(moto: Moto): Promise<readonly NameRecord[]> {
   return Promise.all(open.map(({ Id: id }) => delegationOf(moto, String(id).replace('/hostedzone/', ''))));
 }
 
-/** The name servers of a public zone, as its parent names them. */
+/** Returns the NS record that delegates a public zone. */
 async function delegationOf(moto: Moto, Id: string): Promise<NameRecord> {
   const call = { service: 'route53', region: 'us-east-1', operation: 'GetHostedZone', parameters: { Id } };
   const { HostedZone: zone, DelegationSet: delegation } = members((await moto.call(call)) as never);
@@ -107,7 +104,7 @@ async function delegationOf(moto: Moto, Id: string): Promise<NameRecord> {
   };
 }
 
-/** For a name's alias, a balancer is well when each of its groups that has targets has one that is. */
+/** For an alias record, a load balancer is healthy if every non-empty target group has a healthy target. */
 function hasHealthyTargets({ groups }: Balancer, balancers: Pick<Balancers, 'health'>): boolean {
   const byGroup = Map.groupBy(balancers.health(), ({ targetGroupArn }) => targetGroupArn);
   const targets = groups.flatMap(({ arn }) => {
@@ -117,7 +114,7 @@ function hasHealthyTargets({ groups }: Balancer, balancers: Pick<Balancers, 'hea
   return targets.length > 0 && targets.every((own) => own.some(({ state }) => state === 'healthy'));
 }
 
-/** Clients take the first address, and AWS gives each of them another one. */
+/** Shuffles the addresses as AWS does, because clients use the first one. */
 function shuffled(answers: readonly Answer[]): readonly Answer[] {
   const links = answers.filter(({ type }) => type === 'CNAME');
   const others = answers.filter(({ type }) => type !== 'CNAME').map((one) => ({ one, place: Math.random() }));

@@ -1,4 +1,4 @@
-/** A name server: takes questions by UDP and TCP, and leaves the answers to others. */
+/** A DNS server for UDP and TCP that delegates lookups to a callback. */
 
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
@@ -6,13 +6,13 @@ import { type Socket as Connection, createServer, type Server } from 'node:net';
 import packet, { type DecodedPacket, type Answer as DnsAnswer, type Packet } from 'dns-packet';
 import type { Answer, Question } from './answer.ts';
 
-/** What a question may have as an answer by UDP; ours are far shorter. */
+/** The advertised EDNS payload size. Our responses are far smaller. */
 const UDP_BYTES_MAX = 4096;
-/** The bits of a message's head: `NXDOMAIN` is the third kind of failure. */
+/** The response code for a name that does not exist. */
 const NO_SUCH_NAME = 3;
 const IDLE_MS_MAX = 10_000;
 
-/** @returns nothing for a name that does not exist */
+/** @returns undefined if the name does not exist. */
 export type Find = (question: Question, askerAddress: string) => readonly Answer[] | undefined;
 
 export interface NameServer {
@@ -38,7 +38,7 @@ function serve(connection: Connection, find: Find): void {
   connection.on('error', () => connection.destroy());
   connection.on('data', (chunk) => {
     received = Buffer.concat([received, chunk]);
-    // Each message has its length before it, in two bytes.
+    // Each TCP message has a two-byte length prefix.
     while (received.length >= 2 && received.length >= 2 + received.readUInt16BE()) {
       const end = 2 + received.readUInt16BE();
       const reply = replyTo(received.subarray(2, end), connection.remoteAddress ?? '', find);
@@ -49,7 +49,7 @@ function serve(connection: Connection, find: Find): void {
   });
 }
 
-/** @returns nothing for what is no question */
+/** @returns undefined if the message is not a valid query. */
 function replyTo(message: Buffer, askerAddress: string, find: Find): Packet | undefined {
   const asked = decoded(message);
   const question = asked?.questions?.[0];
@@ -66,7 +66,7 @@ function replyTo(message: Buffer, askerAddress: string, find: Find): Packet | un
       (asked.flag_rd ? packet.RECURSION_DESIRED : 0) |
       (answers === undefined ? NO_SUCH_NAME : 0),
     questions: [question],
-    // Whoever writes a name in large letters wants it back so.
+    // Preserve the letter case of the queried name.
     answers: (answers ?? []).map((one) => recordOf(one.name === name.toLowerCase() ? { ...one, name } : one)),
     additionals: extended
       ? [
@@ -100,7 +100,7 @@ function recordOf({ name, type, seconds: ttl, value }: Answer): DnsAnswer {
       const [preference, exchange = ''] = value.split(' ');
       return { ...head, type, data: { preference: Number(preference), exchange } };
     }
-    // Route 53 has texts in quotes, and a long one in several parts.
+    // Route 53 quotes TXT values and splits long ones into several strings.
     case 'TXT':
       return { ...head, type, data: [...value.matchAll(/"([^"]*)"/g)].map(([, part = '']) => part) };
     case 'A':

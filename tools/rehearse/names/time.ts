@@ -1,18 +1,18 @@
-/** The time, as AWS's networks have it at 169.254.169.123: machines ask how far their clocks are off. */
+/** An NTP server that emulates the Amazon Time Sync Service (169.254.169.123). */
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { INTERNET } from '../world.ts';
 
 const PORT = 123;
-/** A message of NTP without extensions. @see RFC 5905, section 7.3 */
+/** The size of an NTP packet without extensions. @see RFC 5905, section 7.3 */
 const BYTES = 48;
 /** NTP counts seconds from the beginning of 1900. */
 const SECONDS_BEFORE_1970 = 2_208_988_800;
 const MODES = { client: 3, server: 4 } as const;
-/** Two steps from a clock that nobody corrects, as AWS's answers say. */
+/** The stratum that the AWS service reports. */
 const STRATUM = 3;
-/** Of the time in an answer, as a power of two seconds: about a millisecond. */
+/** The clock precision in log2 seconds, which is about 1 ms. */
 const PRECISION = -10;
 
 export async function openTime(): Promise<{ close(): Promise<void> }> {
@@ -31,7 +31,7 @@ export async function openTime(): Promise<{ close(): Promise<void> }> {
   };
 }
 
-/** @returns nothing for what does not ask for the time */
+/** @returns undefined if the message is not an NTP client request. */
 export function timeReply(message: Buffer, milliseconds: number): Buffer | undefined {
   const first = message[0] ?? 0;
   if (message.length < BYTES || (first & 7) !== MODES.client) return undefined;
@@ -41,9 +41,9 @@ export function timeReply(message: Buffer, milliseconds: number): Buffer | undef
   reply[1] = STRATUM;
   reply[2] = message[2] ?? 0;
   reply.writeInt8(PRECISION, 3);
-  // Where this clock has its time from: an address.
+  // The reference ID is an IPv4 address.
   reply.set(INTERNET.time.split('.').map(Number), 12);
-  // When it was set, when the question came, and when the answer left; between them what the asker sent.
+  // Write the reference, receive and transmit timestamps. The origin timestamp echoes the client's transmit timestamp.
   for (const place of [16, 32, 40]) writeTime(reply, place, milliseconds);
   message.copy(reply, 24, 40, BYTES);
   return reply;

@@ -1,4 +1,4 @@
-/** Addresses that AWS itself takes in a network's subnets: those of interface endpoints and of NAT gateways. */
+/** Assigns private addresses to interface endpoints and NAT gateways. */
 
 import { items, members } from '../../../operator/assembly.ts';
 import { covers, prefixLength } from '../../topology/cidr.ts';
@@ -8,11 +8,11 @@ export interface EndpointAddresses {
   readonly region: string;
   /** For example `com.amazonaws.us-east-1.secretsmanager`. */
   readonly serviceName: string;
-  /** One in each of its subnets. */
+  /** One address per subnet. */
   readonly addresses: readonly string[];
 }
 
-/** Where the interface endpoints answer: what the name of an AWS service is in a network that has its endpoint. */
+/** Returns the addresses of the interface endpoints, to which AWS service names resolve inside the VPC. */
 export function endpointAddresses(registry: ResourceRegistry): readonly EndpointAddresses[] {
   const taken = awsAddresses(registry);
   return interfaceEndpoints(registry).map(({ physicalId, stack, declared }) => ({
@@ -23,9 +23,9 @@ export function endpointAddresses(registry: ResourceRegistry): readonly Endpoint
 }
 
 /**
- * The private address of each endpoint and gateway in each of its subnets, by `keyOf`. AWS chooses any free one; here they are the last ones of the
- * subnet, so that machines, which get the first ones, never meet them.
- * @throws RangeError when a subnet is full.
+ * Returns the address of each endpoint and gateway in each of its subnets, keyed by `keyOf`. AWS picks any free
+ * address. We allocate from the top of the subnet, because instances are allocated from the bottom.
+ * @throws RangeError if a subnet is full.
  */
 export function awsAddresses(registry: ResourceRegistry): ReadonlyMap<string, string> {
   const places = [
@@ -52,14 +52,14 @@ export function awsAddresses(registry: ResourceRegistry): ReadonlyMap<string, st
   );
 }
 
-/** @throws RangeError for what has no address in the subnet. */
+/** @throws RangeError if the resource has no address in the subnet. */
 export function addressIn(addresses: ReadonlyMap<string, string>, id: string, subnetId: string): string {
   const address = addresses.get(keyOf(id, subnetId));
   if (address === undefined) throw new RangeError(`${id} has no address in ${subnetId}`);
   return address;
 }
 
-/** The address at a place of a range: the second one of 10.40.8.0/24 is 10.40.8.2. */
+/** Returns the address at an offset in a CIDR block. Offset 2 of 10.40.8.0/24 is 10.40.8.2. */
 export function addressAt(range: string, place: number): string {
   const [first = ''] = range.split('/');
   const number = first.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0) + place;
@@ -74,7 +74,7 @@ function keyOf(id: string, subnetId: string): string {
   return `${id} ${subnetId}`;
 }
 
-/** Ranges that are reserved, and literal addresses of interfaces and balancers. */
+/** Returns a subnet's CIDR reservations and the fixed addresses of its interfaces and load balancers. */
 function promisedAddresses(registry: ResourceRegistry, subnetId: string): readonly string[] {
   const within = (type: string) => registry.ofType(type).map(({ declared }) => declared);
   const mappings = within('AWS::ElasticLoadBalancingV2::LoadBalancer').flatMap(({ SubnetMappings: all }) =>
@@ -86,7 +86,7 @@ function promisedAddresses(registry: ResourceRegistry, subnetId: string): readon
     .map(String);
 }
 
-/** From the last one that AWS gives away to the first: it keeps the last one and the first four. */
+/** Yields usable addresses in descending order. AWS reserves the first four addresses and the last one. */
 function* lastAddresses(range: string, promised: readonly string[]): Generator<string, undefined> {
   for (let place = 2 ** (32 - prefixLength(range)) - 2; place >= 4; place -= 1) {
     const address = addressAt(range, place);

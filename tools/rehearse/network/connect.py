@@ -1,8 +1,10 @@
-"""Opens connections from many network namespaces at once, and says how each one ended.
+"""Opens TCP connections from many network namespaces concurrently and reports each outcome.
 
-Its input is JSON: {"seconds": 2, "to": [["webhead-1", "10.40.8.4", "10.40.40.20", 9042], ...]}: the namespace below /run/netns, or nothing for that of
-this process, the source address, and where to. Its output is a list of words in the same order: `open`; `refused`, which the other end itself says,
-so that its packets pass; `silent`.
+The input is JSON: {"seconds": 2, "to": [["webhead-1", "10.40.8.4", "10.40.40.20", 9042], ...]}. Each entry has a
+namespace under /run/netns (empty for the current one), a source address, a destination address and a port.
+
+The output lists the outcomes in the same order: `open`, `refused` (reachable, but no listener) or `silent`
+(dropped).
 """
 
 import ctypes
@@ -21,7 +23,7 @@ libc = ctypes.CDLL(None, use_errno=True)
 
 
 def enter(namespace):
-    """A socket stays where it was made, wherever its process goes."""
+    """Switches the network namespace. Existing sockets stay in the namespace where they were created."""
     descriptor = os.open(f"/run/netns/{namespace}", os.O_RDONLY) if namespace else os.dup(OWN)
     if libc.setns(descriptor, CLONE_NEWNET) != 0:
         raise OSError(ctypes.get_errno(), f"cannot enter {namespace}")
@@ -29,7 +31,7 @@ def enter(namespace):
 
 
 def connect_all(targets, seconds):
-    """The targets are in the order of their namespaces."""
+    """Expects the targets to be grouped by namespace."""
     poll, waiting, outcomes, entered = select.epoll(), {}, ["silent"] * len(targets), None
     for index, (namespace, source, address, port) in enumerate(targets):
         if namespace != entered:
@@ -58,10 +60,10 @@ def main():
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     at_once = min(files_max - 100, 5000)
     request = json.load(sys.stdin)
-    targets, answers = request["to"], []
+    targets, results = request["to"], []
     for first in range(0, len(targets), at_once):
-        answers += connect_all(targets[first : first + at_once], request["seconds"])
-    json.dump(answers, sys.stdout)
+        results += connect_all(targets[first : first + at_once], request["seconds"])
+    json.dump(results, sys.stdout)
 
 
 main()

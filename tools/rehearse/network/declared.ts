@@ -1,11 +1,11 @@
-/** The networks that the deployed resources declare: one for each region that has a VPC, with its subnets, routes and security groups. */
+/** Reads each region's VPC from the deployed resources, with its subnets, routes and security groups. */
 
 import { items, members, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 
 export type RouteTarget =
   | { readonly kind: 'internet' }
-  /** `subnetId` is that of the NAT gateway, which is lost with its zone. */
+  /** `subnetId` is the NAT gateway's subnet. The gateway fails when that subnet's zone does. */
   | { readonly kind: 'nat'; readonly elasticAddress: string; readonly subnetId: string }
   | { readonly kind: 'peering'; readonly peeringId: string };
 
@@ -20,11 +20,11 @@ export interface Subnet {
   /** For example us-east-1a. */
   readonly zone: string;
   readonly routes: readonly Route[];
-  /** Whether a gateway endpoint takes it to S3. */
+  /** Whether the subnet has a route to an S3 gateway endpoint. */
   readonly reachesS3: boolean;
 }
 
-/** The other end of a rule: another group of the network, a range, or a list of ranges that AWS keeps. */
+/** The source or destination of a rule: a security group, a CIDR block or an AWS-managed prefix list. */
 export type Peer = { readonly groupId: string } | { readonly range: string } | { readonly prefixListId: string };
 
 export interface Rule {
@@ -39,7 +39,7 @@ export interface Rule {
 
 export interface InterfaceEndpoint {
   readonly id: string;
-  /** As AWS names it, for example `com.amazonaws.us-east-1.secretsmanager`. */
+  /** For example `com.amazonaws.us-east-1.secretsmanager`. */
   readonly serviceName: string;
   readonly subnetIds: readonly string[];
   readonly groupIds: readonly string[];
@@ -61,16 +61,16 @@ export interface Peering {
   readonly regions: readonly [string, string];
 }
 
-/** CloudFormation lets a group without outgoing rules send everything everywhere. */
+/** A security group without egress rules allows all outbound traffic. */
 const EVERYTHING: Properties = { IpProtocol: '-1', CidrIp: '0.0.0.0/0' };
-/** The address of nobody, in the rule by which the CDK says that a group may send nothing. */
+/** The placeholder destination that the CDK uses to disallow all outbound traffic. */
 const NOBODY = '255.255.255.255/32';
 
-/** @throws RangeError for a region with two networks, and for a route to what this model does not know. */
+/** @throws RangeError if a region has several VPCs or a route has an unsupported target. */
 export function readRegionNetworks(registry: ResourceRegistry): readonly RegionNetwork[] {
   const networks = registry.ofType('AWS::EC2::VPC').map((vpc) => readRegionNetwork(registry, vpc));
   const regions = new Set(networks.map(({ region }) => region));
-  if (regions.size < networks.length) throw new RangeError('a region has at most one network here');
+  if (regions.size < networks.length) throw new RangeError('a rehearsal supports at most one VPC per region');
   return networks;
 }
 
@@ -99,7 +99,7 @@ function readRegionNetwork(registry: ResourceRegistry, vpc: CreatedResource): Re
     vpcId: vpc.physicalId,
     range: String(vpc.declared['CidrBlock']),
     subnets: inRegion('AWS::EC2::Subnet').map(({ physicalId: id, declared }) => {
-      // Without an association a subnet has the network's main table, which leads nowhere else.
+      // A subnet without an association uses the main route table, which has only the local route.
       const table = tables.get(id) ?? '';
       return {
         id,
@@ -132,7 +132,7 @@ function readRoute({ stack, physicalId, declared }: CreatedResource, registry: R
   const destination = String(declared['DestinationCidrBlock']);
   if (gateway !== undefined) return { destination, target: { kind: 'internet' } };
   if (peering !== undefined) return { destination, target: { kind: 'peering', peeringId: String(peering) } };
-  if (nat === undefined) throw new RangeError(`${physicalId} leads to nothing that is known here`);
+  if (nat === undefined) throw new RangeError(`${physicalId} has an unsupported route target`);
   const { SubnetId: subnetId, AllocationId: allocationId } =
     registry.byPhysicalId(String(nat), stack.region)?.declared ?? {};
   const address = registry
@@ -142,7 +142,7 @@ function readRoute({ stack, physicalId, declared }: CreatedResource, registry: R
   return { destination, target: { kind: 'nat', elasticAddress: address.physicalId, subnetId: String(subnetId) } };
 }
 
-/** Rules in the group itself. */
+/** Returns a security group's inline rules. */
 function rulesWithin({ physicalId: groupId, declared }: CreatedResource): readonly Rule[] {
   const { SecurityGroupIngress: ingress, SecurityGroupEgress: egress = [EVERYTHING] } = declared;
   const read = (way: Rule['way']) => (rule: TemplateValue) => readRule(way, { ...members(rule), GroupId: groupId });
@@ -165,6 +165,6 @@ function peerOf(side: 'Source' | 'Destination', declared: Properties): Peer {
   const { [`${side}SecurityGroupId`]: groupId, [`${side}PrefixListId`]: prefixListId, CidrIp: range } = declared;
   if (groupId !== undefined) return { groupId: String(groupId) };
   if (prefixListId !== undefined) return { prefixListId: String(prefixListId) };
-  // Nothing here speaks IPv6: a rule for it lets nothing through.
+  // IPv6 is not emulated, so an IPv6 rule matches nothing.
   return { range: String(range ?? NOBODY) };
 }

@@ -1,4 +1,4 @@
-/** Holds a running network to the flows that its templates mean: what `docs/flow-matrix.md` lists goes through, and nothing else does. */
+/** Verifies that a running network allows the flows in `docs/flow-matrix.md` and blocks all others. */
 
 import { spawn } from 'node:child_process';
 import { json } from 'node:stream/consumers';
@@ -12,26 +12,26 @@ import { readRegionNetworks } from './declared.ts';
 import { ROOM } from './namespaces.ts';
 
 const PROGRAM = fileURLToPath(new URL('connect.py', import.meta.url));
-/** A first packet that is lost is sent again after one second. */
+/** Allows for a lost SYN, which is retransmitted after one second. */
 const SECONDS_MAX = 2.5;
-/** Nobody may ever connect there: SSH, and the management port of Cassandra. */
+/** SSH and Cassandra's JMX port must never be reachable. */
 const FORBIDDEN_PORTS = [22, 7199];
 
-/** A host of the network with its links, such as a machine or a balancer. */
+/** An instance or load balancer with its network interfaces. */
 export interface Host {
   readonly name: string;
   readonly links: readonly Link[];
 }
 
-/** `refused` is said by the other end itself: its packets pass, and nobody listens. */
+/** `refused` means that packets get through but nothing listens on the port. `silent` means that they are dropped. */
 const outcome = z.enum(['open', 'refused', 'silent']);
 
 export interface Attempt {
-  /** In the templates' words: `webhead machines`. */
+  /** The source as the flow matrix names it. */
   readonly from: string;
   readonly to: string;
   readonly port: number;
-  /** The host that connected, by which of its addresses, and where to. */
+  /** The connecting host, followed by the source and destination addresses. */
   readonly host: string;
   readonly source: string;
   readonly address: string;
@@ -39,10 +39,10 @@ export interface Attempt {
   readonly outcome: z.infer<typeof outcome>;
 }
 
-/** One address that can connect or be connected to, with the groups behind it. */
+/** An address that can be the source or destination of a connection. */
 interface End {
   readonly host: string;
-  /** What it is called in flows: ids of groups, or the name of what is no group. */
+  /** Its identifiers in flows: security group IDs, or the name of a peer that is not a group. */
   readonly names: readonly string[];
   readonly source: string | undefined;
   readonly address: string;
@@ -50,13 +50,16 @@ interface End {
 
 interface FlowOptions {
   readonly hosts: readonly Host[];
-  /** Of what is not meant, one in so many is tried: there are tens of thousands, and each takes seconds, since nobody answers. @default 20 */
+  /**
+   * Tests only every Nth forbidden connection. There are tens of thousands, and each takes seconds to time out.
+   * @default 20
+   */
   readonly forbiddenEvery?: number;
 }
 
 /**
- * Connects every host with every other one, with AWS's endpoints and with the internet, at each port that any flow has.
- * @param flows of the same templates, from `readTopology`.
+ * Attempts connections between all hosts, VPC endpoints and the internet, on every port that a flow uses.
+ * @param flows the result of `readTopology` for the same templates.
  */
 export async function tryFlows(
   registry: ResourceRegistry,
@@ -73,7 +76,7 @@ export async function tryFlows(
   return tried.map((one, index) => ({ ...one, outcome: outcomes[index] ?? 'silent' }));
 }
 
-/** Every pair of ends at every port. */
+/** Lists every combination of source, destination and port. */
 function planAttempts(
   registry: ResourceRegistry,
   flows: readonly Flow[],
@@ -94,10 +97,10 @@ function planAttempts(
   return ends.flatMap((from) =>
     ends.flatMap((to) =>
       ports.flatMap((port) => {
-        // AWS's endpoints call nobody.
+        // VPC endpoints never initiate connections.
         if (from.source === undefined || from.host === to.host) return [];
         const isDirect = isMeantTo(from.names, to.names, port);
-        // Who may call everybody reaches what everybody may call, at its public address.
+        // A host with internet egress can reach an internet-facing host at its public address.
         const isByInternet =
           !isDirect && isMeantTo(from.names, [EVERYBODY], port) && isMeantTo([EVERYBODY], to.names, port);
         const address = from.host === ROOM || isByInternet ? publicAddressOf(to.address) : to.address;
@@ -108,7 +111,7 @@ function planAttempts(
   );
 }
 
-/** What went through without being meant, or the other way round. */
+/** Returns the forbidden attempts that got through and the allowed attempts that were blocked. */
 export function wrongAttempts(attempts: readonly Attempt[]): readonly Attempt[] {
   return attempts.filter(({ isMeant, outcome: said }) => isMeant === (said === 'silent'));
 }

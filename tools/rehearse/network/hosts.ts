@@ -1,4 +1,4 @@
-/** Hosts of the network: a namespace each, with links to its region's router. */
+/** Builds the commands that connect a host's network namespace to its region's router. */
 
 import { prefixLength } from '../../topology/cidr.ts';
 import type { Link } from '../world.ts';
@@ -8,32 +8,35 @@ import { ROOM, type Step } from './namespaces.ts';
 import { LINKS_TABLE } from './routes.ts';
 import { memberLines } from './rules.ts';
 
-/** A link that is plugged in: one end in its host, and one in its region's router. */
+/** An attached network interface: a veth pair between a host and its region's router. */
 export interface PluggedLink extends Link {
-  /** The namespace of its host. */
+  /** The host's network namespace. */
   readonly host: string;
-  /** Its name there, such as ens5. */
+  /** The device name in the host, such as ens5. */
   readonly name: string;
-  /** Its name in the router, such as link12. */
+  /** The device name in the router, such as link12. */
   readonly port: string;
   readonly subnet: Subnet;
-  /** Whether the host has its address and routes from here. A link that is plugged in later gets them from the machine's own program. */
+  /**
+   * Whether the rehearsal configures the address and routes. The instance itself configures interfaces that are
+   * attached later.
+   */
   readonly isSetUp: boolean;
 }
 
-/** Tables of a host's further links, and the priorities of the rules that lead there. */
+/** The first routing table number and rule priority for hosts with several interfaces. */
 const HOST_TABLES = 200;
-/** Added to the metric of a route that leads into a lost zone, so that any other one is better. */
+/** Added to the metric of a route through a failed zone, so that any other route is preferred. */
 const LOST_METRIC = 1000;
 
-/** The namespace of a region's router. */
+/** Returns the network namespace of a region's router. */
 export function routerName(region: string): string {
   return `router.${region}`;
 }
 
 /**
- * Plugs links in, of new hosts, too. Routers know where each address is, so that nobody has to ask.
- * @param hosts names of namespaces to make first.
+ * Attaches interfaces. The router gets static neighbor entries, so it needs no ARP lookups.
+ * @param hosts the namespaces to create first.
  */
 export function plugSteps(hosts: readonly string[], links: readonly PluggedLink[]): readonly Step[] {
   const veths = links.map(
@@ -43,7 +46,7 @@ export function plugSteps(hosts: readonly string[], links: readonly PluggedLink[
   const routers = [...Map.groupBy(links, ({ region }) => region)].map(([region, own]) => ({
     namespace: routerName(region),
     ip: own.flatMap(({ port, address, macAddress }) => [
-      // Otherwise it answers for other addresses after 0.8 seconds.
+      // Proxy ARP replies would otherwise be delayed by up to 0.8 s.
       `ntable change name arp_cache dev ${port} proxy_delay 0`,
       `link set ${port} up`,
       `route replace ${address} dev ${port} table ${LINKS_TABLE}`,
@@ -54,7 +57,7 @@ export function plugSteps(hosts: readonly string[], links: readonly PluggedLink[
   return [{ namespace: ROOM, ip: [...hosts.map((host) => `netns add ${host}`), ...veths] }, ...routers];
 }
 
-/** Pulls links out. Their addresses are silent from then on. */
+/** Detaches interfaces. Packets to their addresses are then dropped. */
 export function unplugSteps(links: readonly PluggedLink[]): readonly Step[] {
   return [...Map.groupBy(links, ({ region }) => region)].map(([region, own]) => ({
     namespace: routerName(region),
@@ -64,13 +67,13 @@ export function unplugSteps(links: readonly PluggedLink[]): readonly Step[] {
 }
 
 /**
- * Brings the links of a new host up, with their addresses.
- * @param routes commands that follow.
+ * Assigns addresses to a new host's interfaces and brings them up.
+ * @param routes additional `ip` commands to run afterwards.
  */
 export function setUpStep(host: string, links: readonly PluggedLink[], routes: readonly string[]): Step {
   return {
     namespace: host,
-    // A packet may come by another link than the one by which its answer would leave.
+    // Allow asymmetric routing on hosts with several interfaces.
     settings: links.length > 1 ? { 'ipv4/conf/all/rp_filter': 0, 'ipv4/conf/default/rp_filter': 0 } : {},
     ip: [
       'link set lo up',
@@ -84,14 +87,15 @@ export function setUpStep(host: string, links: readonly PluggedLink[], routes: r
 }
 
 /**
- * Routes of a host, for `changes`. The first link has the default route, unless its zone is lost and another link's is not: AWS's balancers have a
- * machine in each zone, and here they are one host. Of several links each one sends what has its address: elsewhere it would be dropped.
+ * Returns a host's routes in the format of `changes`. The default route uses the first interface in a healthy zone,
+ * because one host represents all zonal nodes of a load balancer. Source-based rules send each packet through the
+ * interface that owns its address, since the router would otherwise drop it.
  */
 export function hostRoutes(links: readonly PluggedLink[], isLost: (subnet: Subnet) => boolean): readonly string[] {
   const own = links.filter(({ isSetUp }) => isSetUp);
   return own.flatMap(({ name, address, subnet }, index) => {
     const route = `route default via ${addressAt(subnet.range, 1)} dev ${name}`;
-    // The routes of a machine are its own affair from now on: it has no better way.
+    // A host with one interface has no alternative route, so its routes are never updated.
     if (own.length === 1) return [route];
     const table = HOST_TABLES + index;
     return [

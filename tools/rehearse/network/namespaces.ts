@@ -1,19 +1,22 @@
-/** Changes to network namespaces, many in one process each: `ip` and `nft` start some forty times when a rehearsal's machines come up. */
+/**
+ * Applies changes to network namespaces in batches, because `ip` and `nft` already run about forty times while a
+ * rehearsal boots.
+ */
 
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 
-/** The namespace in which this process is. */
+/** The network namespace of this process. */
 export const ROOM = '';
 
 export interface Step {
   /** A namespace below /run/netns, or `ROOM`. */
   readonly namespace: string;
-  /** Commands of `ip`, without its name. */
+  /** Lines for `ip -batch`. */
   readonly ip?: readonly string[];
-  /** A file for `nft`. */
+  /** A script for `nft -f`. */
   readonly nft?: string;
-  /** Below /proc/sys/net, for example `ipv4/ip_forward`. */
+  /** Sysctl values by path under /proc/sys/net, for example `ipv4/ip_forward`. */
   readonly settings?: Readonly<Record<string, number>>;
 }
 
@@ -21,7 +24,10 @@ const NAME = /^[A-Za-z0-9][\w.-]*$/;
 const END = 'END-OF-STEP';
 const MS_MAX = 30_000;
 
-/** The steps as a script of the shell. @throws RangeError for a name that is none of a namespace. */
+/**
+ * Renders the steps as a shell script.
+ * @throws RangeError for an invalid namespace name.
+ */
 export function scriptOf(steps: readonly Step[]): string {
   return steps
     .flatMap(({ namespace, ip = [], nft, settings = {} }) => {
@@ -40,16 +46,19 @@ export function scriptOf(steps: readonly Step[]): string {
     .join('\n');
 }
 
-/** Takes one step after the other. @throws Error with what the first one that failed said. */
+/**
+ * Runs the steps in order.
+ * @throws Error with the stderr of the first step that fails.
+ */
 export async function take(steps: readonly Step[]): Promise<void> {
   const child = spawn('sh', ['-e'], { stdio: ['pipe', 'ignore', 'pipe'], timeout: MS_MAX, killSignal: 'SIGKILL' });
   const ended = new Promise<number | null>((resolve, reject) => {
     child.on('exit', resolve);
     child.on('error', reject);
   });
-  // A shell that stops at a fault reads no further: its own words say why.
+  // The shell stops reading after an error. Ignore the broken pipe, because stderr explains the failure.
   child.stdin.on('error', () => undefined);
   child.stdin.end(`${scriptOf(steps)}\n`);
   const [code, words] = await Promise.all([ended, text(child.stderr)]);
-  if (code !== 0) throw new Error(`network: ${words.trim() || 'no answer in time'}`);
+  if (code !== 0) throw new Error(`network: ${words.trim() || 'timed out'}`);
 }

@@ -1,6 +1,6 @@
 /**
- * The packets of all regions. Each region's network is a namespace that routes between its hosts, by the routes and rules that the templates declare.
- * The namespace of this process is the internet, and has the addresses of AWS's servers.
+ * Emulates the VPCs of all regions. Each VPC is a router namespace that applies the routes and security groups from the
+ * templates. The namespace of this process acts as the internet and hosts the AWS endpoints.
  */
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
@@ -14,9 +14,9 @@ import { changes, internetLines, routerAddress, routerLines } from './routes.ts'
 import { rulesText } from './rules.ts';
 import { gathered, type NewHost, turns } from './turns.ts';
 
-/** One way, between the coasts of North America. */
+/** The one-way latency between the US east and west coasts. */
 export const MILLISECONDS_APART = 35;
-/** Names that AWS's machines give to their links. */
+/** Interface names on EC2 start at ens5. */
 const FIRST_LINK = 5;
 
 const ROUTER_SETTINGS = {
@@ -26,10 +26,10 @@ const ROUTER_SETTINGS = {
   'ipv4/conf/all/send_redirects': 0,
   'ipv4/conf/default/send_redirects': 0,
 };
-/** Links of hosts are made later and take it: the router answers for every address of the network. */
+/** Enables proxy ARP on interfaces created later, so that the router responds for every address in the VPC. */
 const LINK_DEFAULTS = { 'ipv4/conf/default/proxy_arp': 1 };
 
-/** @param world whose networks are there already, or come later: see `refresh`. */
+/** Creates the VPCs that are already in the registry. Call `refresh` to add later ones. */
 export async function openNetwork({ registry }: Pick<World, 'registry'>): Promise<Network> {
   await take([
     {
@@ -66,12 +66,12 @@ class Regions {
   readonly #registry: ResourceRegistry;
   #networks: readonly RegionNetwork[] = [];
   readonly #relays = new Map<string, Relay & Peering>();
-  /** What namespaces were told, by name: see `changes`. */
-  readonly #told = new Map<string, readonly string[]>();
+  /** The routes and rules last applied to each namespace. See `changes`. */
+  readonly #appliedRoutes = new Map<string, readonly string[]>();
   readonly #hosts = new Map<string, readonly PluggedLink[]>();
   readonly #lost = new Set<string>();
   #isCut = false;
-  #milliseconds = MILLISECONDS_APART;
+  #delayMs = MILLISECONDS_APART;
   #ports = 0;
 
   constructor(registry: ResourceRegistry) {
@@ -85,29 +85,29 @@ class Regions {
     await take(this.#networks.filter(({ region }) => !isIn(before, region)).flatMap(routerSteps));
     const relaysGone = await this.#refreshRelays();
     const routers = this.#networks.flatMap((network) =>
-      this.#tell(routerName(network.region), routerLines(network, this.#relayDevices(network.region))),
+      this.#updateRoutes(routerName(network.region), routerLines(network, this.#relayDevices(network.region))),
     );
-    await take([...this.#tell(ROOM, this.#networks.flatMap(internetLines)), ...routers, ...this.#rules()]);
-    // Last, since routes go with their devices, and could not be taken away one by one then.
+    await take([...this.#updateRoutes(ROOM, this.#networks.flatMap(internetLines)), ...routers, ...this.#rules()]);
+    // Close relays last. Deleting a device also deletes its routes, so the route deletions above would fail.
     await Promise.all(relaysGone.map((relay) => relay.close()));
     const gone = before.filter(({ region }) => !isIn(this.#networks, region));
-    for (const { region } of gone) this.#told.delete(routerName(region));
+    for (const { region } of gone) this.#appliedRoutes.delete(routerName(region));
     await take(
       gone.map(({ region }) => ({ namespace: ROOM, ip: [`link del ${region}`, `netns del ${routerName(region)}`] })),
     );
   }
 
-  /** @returns why hosts were refused, by name. The others are there. */
+  /** @returns an error for each rejected host, by name. All other hosts were added. */
   async addHosts(hosts: readonly NewHost[]): Promise<ReadonlyMap<string, RangeError>> {
-    await this.#know(hosts.flatMap(({ links }) => links));
+    await this.#refreshIfUnknown(hosts.flatMap(({ links }) => links));
     const refused = new Map<string, RangeError>();
     const added: string[] = [];
     const moved: Step[] = [];
     for (const { name, links } of hosts) {
       try {
         if (this.#hosts.has(name)) throw new RangeError(`${name} is in the network already`);
-        const plugged = links.map((link, index) => this.#plug(name, { ...link, index, isSetUp: true }));
-        moved.push(...this.#takeOver(plugged));
+        const plugged = links.map((link, index) => this.#attach(name, { ...link, index, isSetUp: true }));
+        moved.push(...this.#detachMoved(plugged));
         this.#hosts.set(name, plugged);
         added.push(name);
       } catch (error) {
@@ -117,7 +117,7 @@ class Regions {
     }
     const links = added.flatMap((name) => this.#hosts.get(name) ?? []);
     const setUp = added.map((name) => {
-      const routes = this.#tellHost(name).flatMap(({ ip = [] }) => ip);
+      const routes = this.#updateHostRoutes(name).flatMap(({ ip = [] }) => ip);
       return setUpStep(name, this.#hosts.get(name) ?? [], routes);
     });
     await take([...moved, ...plugSteps(added, links), ...setUp]);
@@ -127,9 +127,9 @@ class Regions {
   async addLink(name: string, link: Link): Promise<string> {
     const links = this.#hosts.get(name);
     if (links === undefined) throw new RangeError(`${name} is not in the network`);
-    await this.#know([link]);
-    const plugged = this.#plug(name, { ...link, index: links.length, isSetUp: false });
-    const moved = this.#takeOver([plugged]);
+    await this.#refreshIfUnknown([link]);
+    const plugged = this.#attach(name, { ...link, index: links.length, isSetUp: false });
+    const moved = this.#detachMoved([plugged]);
     this.#hosts.set(name, [...links, plugged]);
     await take([...moved, ...plugSteps([], [plugged])]);
     return plugged.name;
@@ -150,8 +150,8 @@ class Regions {
     const links = this.#hosts.get(name);
     if (links === undefined) return;
     this.#hosts.delete(name);
-    this.#told.delete(name);
-    // A region that is gone took its ends of the links with it.
+    this.#appliedRoutes.delete(name);
+    // Deleting a region's router has already deleted its veth pairs.
     const left = links.filter((link) => this.#networks.some(({ region }) => region === link.region));
     await take([...unplugSteps(left), { namespace: ROOM, ip: [`netns del ${name}`] }]);
   }
@@ -163,7 +163,7 @@ class Regions {
 
   async delay(milliseconds: number): Promise<void> {
     if (!(milliseconds >= 0)) throw new RangeError(`got ${milliseconds}, allowed: milliseconds from 0`);
-    this.#milliseconds = milliseconds;
+    this.#delayMs = milliseconds;
     for (const relay of this.#relays.values()) relay.delay(milliseconds);
   }
 
@@ -174,7 +174,7 @@ class Regions {
     }
     if (isLost) this.#lost.add(place);
     else this.#lost.delete(place);
-    await take([...this.#rules(), ...[...this.#hosts.keys()].flatMap((name) => this.#tellHost(name))]);
+    await take([...this.#rules(), ...[...this.#hosts.keys()].flatMap((name) => this.#updateHostRoutes(name))]);
   }
 
   isLost(subnetId: string): boolean {
@@ -190,8 +190,8 @@ class Regions {
     await take([{ namespace: ROOM, ip: names.map((name) => `netns del ${name}`) }]);
   }
 
-  /** A machine may start before anybody has said that its stack is there. */
-  async #know(links: readonly Link[]): Promise<void> {
+  /** Reloads the VPCs if an interface is unknown, because an instance can launch before its stack is complete. */
+  async #refreshIfUnknown(links: readonly Link[]): Promise<void> {
     const subnets = new Set(this.#networks.flatMap((network) => network.subnets.map(({ id }) => id)));
     const groups = new Set(this.#networks.flatMap(({ groupIds }) => groupIds));
     const isKnown = ({ subnetId, securityGroupIds }: Link) =>
@@ -199,7 +199,7 @@ class Regions {
     if (!links.every(isKnown)) await this.refresh();
   }
 
-  #plug(host: string, link: Link & { readonly index: number; readonly isSetUp: boolean }): PluggedLink {
+  #attach(host: string, link: Link & { readonly index: number; readonly isSetUp: boolean }): PluggedLink {
     const { index, ...rest } = link;
     const network = this.#networks.find(({ region }) => region === link.region);
     const subnet = network?.subnets.find(({ id }) => id === link.subnetId);
@@ -211,8 +211,11 @@ class Regions {
     return { ...rest, host, subnet, name: `ens${FIRST_LINK + index}`, port: `link${this.#ports}` };
   }
 
-  /** An interface that goes on to another machine is no longer at the one before, which may have died with it. */
-  #takeOver(links: readonly PluggedLink[]): readonly Step[] {
+  /**
+   * Detaches interfaces that are moving to another instance. The previous instance may have crashed without releasing
+   * them.
+   */
+  #detachMoved(links: readonly PluggedLink[]): readonly Step[] {
     const addresses = new Set(links.map(({ address }) => address));
     const moved: PluggedLink[] = [];
     for (const [name, own] of this.#hosts) {
@@ -226,7 +229,10 @@ class Regions {
     return unplugSteps(moved);
   }
 
-  /** Starts what is new. @returns what is to be closed. */
+  /**
+   * Starts a relay for each new peering connection.
+   * @returns the obsolete relays, which the caller must close.
+   */
   async #refreshRelays(): Promise<readonly Relay[]> {
     const peerings = readPeerings(this.#registry).filter(({ regions }) =>
       regions.every((region) => this.#networks.some((network) => network.region === region)),
@@ -236,7 +242,7 @@ class Regions {
     for (const peering of peerings) {
       if (this.#relays.has(peering.id)) continue;
       this.#ports += 1;
-      const relay = await startRelay([`peer${this.#ports}a`, `peer${this.#ports}b`], this.#milliseconds);
+      const relay = await startRelay([`peer${this.#ports}a`, `peer${this.#ports}b`], this.#delayMs);
       this.#relays.set(peering.id, { ...relay, ...peering });
       await take(
         relay.devices.flatMap((device, side) => {
@@ -277,19 +283,19 @@ class Regions {
     }));
   }
 
-  #tellHost(name: string): readonly Step[] {
+  #updateHostRoutes(name: string): readonly Step[] {
     const isLost = ({ zone }: Subnet) => this.#lost.has(zone);
-    return this.#tell(name, hostRoutes(this.#hosts.get(name) ?? [], isLost));
+    return this.#updateRoutes(name, hostRoutes(this.#hosts.get(name) ?? [], isLost));
   }
 
-  #tell(namespace: string, lines: readonly string[]): readonly Step[] {
-    const ip = changes(this.#told.get(namespace) ?? [], lines);
-    this.#told.set(namespace, lines);
+  #updateRoutes(namespace: string, lines: readonly string[]): readonly Step[] {
+    const ip = changes(this.#appliedRoutes.get(namespace) ?? [], lines);
+    this.#appliedRoutes.set(namespace, lines);
     return ip.length > 0 ? [{ namespace, ip }] : [];
   }
 }
 
-/** A region's router, with its way to the internet. */
+/** Creates a region's router and its uplink to the internet. */
 function routerSteps(network: RegionNetwork): readonly Step[] {
   const { region } = network;
   const router = routerName(region);

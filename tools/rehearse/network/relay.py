@@ -1,7 +1,7 @@
-"""The link between two regions: two tun devices, and what one gets the other one sends, some milliseconds later.
+"""Emulates the link between two regions by relaying packets between two TUN devices with a delay.
 
-Usage: relay.py DEVICE DEVICE. It makes both devices in its own network namespace, says `ready`, and serves them wherever they are moved then.
-A line on its standard input is the delay in milliseconds, one way. It ends with its input.
+Usage: relay.py DEVICE DEVICE. The relay creates both devices and prints `ready`. They can then be moved to other
+namespaces. Each line on stdin sets the one-way delay in milliseconds. The relay exits when stdin closes.
 """
 
 import collections
@@ -15,10 +15,11 @@ import time
 TUNSETIFF = 0x400454CA
 TUNSETOFFLOAD = 0x400454D0
 IFF_TUN_WITHOUT_INFO_WITH_OFFLOAD = 0x0001 | 0x1000 | 0x4000
-# Checksums, and segments of TCP as long as the kernel makes them: it then hands over 64 KiB at once, not 1,500 bytes.
+# With checksum and TCP segmentation offload, the kernel passes 64 KiB per read instead of 1,500 bytes.
 OFFLOAD = 0x01 | 0x02 | 0x04
 PACKET_BYTES_MAX = 65_536 + 10
-# What is under way in one direction: 20 times what the fastest flow had, at 35 ms. A real link drops what is too much, too.
+# The in-flight limit per direction: 20 times what the fastest flow needed at 35 ms. Excess packets are dropped, as
+# on a real link.
 QUEUE_BYTES_MAX = 32 << 20
 
 
@@ -35,7 +36,7 @@ class Direction:
         self.queue, self.queued_bytes = collections.deque(), 0
 
     def take(self, delay):
-        """Everything that waits at the source."""
+        """Reads all pending packets from the source device."""
         while True:
             try:
                 packet = os.read(self.source, PACKET_BYTES_MAX)

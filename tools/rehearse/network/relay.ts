@@ -1,4 +1,7 @@
-/** The link of a peering connection: a process that holds two devices, one for each region's router. */
+/**
+ * Emulates a VPC peering connection with a process that relays packets between two devices, one in each region's
+ * router.
+ */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,21 +10,21 @@ import { fileURLToPath } from 'node:url';
 
 const PROGRAM = fileURLToPath(new URL('relay.py', import.meta.url));
 const START_MS_MAX = 10_000;
-/** Before whatever else runs: on a busy machine the delay would otherwise grow by a quarter. */
+/** Uses real-time scheduling, because the delay would otherwise grow by a quarter on a busy host. */
 const REALTIME = ['chrt', '--fifo', '10'] as const;
 
 export interface Relay {
-  /** Names of its devices, in the order of the peering's regions. They are in the room's own namespace at first. */
+  /** The device names, in the order of the peering's regions. The devices start in the sandbox's namespace. */
   readonly devices: readonly [string, string];
-  /** @param milliseconds one way. */
+  /** Sets the one-way latency. */
   delay(milliseconds: number): void;
   close(): Promise<void>;
 }
 
-/** @throws Error when the devices cannot be made. */
+/** @throws Error if the devices cannot be created. */
 export async function startRelay(devices: readonly [string, string], milliseconds: number): Promise<Relay> {
   const [command, ...parameters] = [...REALTIME, 'python3', PROGRAM, ...devices] as const;
-  // It ends with its input, and so with this process.
+  // The relay exits when its stdin closes, so it never outlives this process.
   const child = spawn(command, parameters, { stdio: ['pipe', 'pipe', 'inherit'] });
   const ended = once(child, 'exit');
   const lines = createInterface(child.stdout);
@@ -29,7 +32,7 @@ export async function startRelay(devices: readonly [string, string], millisecond
     once(lines, 'line', { signal: AbortSignal.timeout(START_MS_MAX) }).then(() => true),
     ended.then(() => false),
   ]);
-  if (!isReady) throw new Error(`the link of ${devices.join(' and ')} did not start`);
+  if (!isReady) throw new Error(`the relay between ${devices.join(' and ')} did not start`);
   const delay = (wanted: number) => void child.stdin.write(`${wanted}\n`);
   delay(milliseconds);
   return {

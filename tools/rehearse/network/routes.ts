@@ -1,27 +1,30 @@
-/** Routes of the region's router, as lines for `ip -batch`: each subnet has the table that it has on AWS. */
+/** Generates the routes of a region's router for `ip -batch`. Each subnet gets the same route table as on AWS. */
 
 import { INTERNET, publicAddressOf } from '../world.ts';
 import { addressAt } from './aws-addresses.ts';
 import type { RegionNetwork } from './declared.ts';
 import { TO_AWS_MARK } from './rules.ts';
 
-/** Tables of a router, by number. Those of subnets follow. */
+/** Routing table numbers. Subnet tables are numbered upwards from SUBNET_TABLES. */
 const AWS_TABLE = 10;
 export const LINKS_TABLE = 20;
 const SUBNET_TABLES = 100;
-/** Priorities of the rules that lead to tables: before the main table's. */
+/** Policy rule priorities, all ahead of the main table. */
 const PRIORITIES = { aws: 10, links: 20, subnets: 100 } as const;
 
 const OUT = `via ${INTERNET.aws} dev wan onlink`;
 
-/** An address of the router: AWS's is the first of each subnet, and answers nobody. */
+/**
+ * Returns the router's address. On AWS, the router has the first host address of each subnet and does not respond on
+ * it.
+ */
 export function routerAddress({ range }: Pick<RegionNetwork, 'range'>): string {
   return addressAt(range, 1);
 }
 
 /**
- * What a router is told, without `add`: see `changes`.
- * @param links names of the router's links to other regions, by peering.
+ * Returns the router's routes and rules without the `add` verb. See `changes`.
+ * @param links the router's device names by peering connection ID.
  */
 export function routerLines(network: RegionNetwork, links: ReadonlyMap<string, string>): readonly string[] {
   const subnets = network.subnets.flatMap(({ range, routes }, index) => {
@@ -30,12 +33,12 @@ export function routerLines(network: RegionNetwork, links: ReadonlyMap<string, s
       ...routes.flatMap(({ destination, target }) => {
         if (target.kind !== 'peering') return [`route ${destination} ${OUT} table ${table}`];
         const link = links.get(target.peeringId);
-        // A connection whose other side is not there yet swallows what it gets.
+        // Drop packets while the other side of the peering does not exist.
         return [
           `route ${link === undefined ? `blackhole ${destination}` : `${destination} dev ${link}`} table ${table}`,
         ];
       }),
-      // Worse than any other route: for a subnet that has no way out.
+      // The lowest-priority fallback, for subnets without a default route.
       `route blackhole default table ${table} metric 1000`,
       `rule from ${range} lookup ${table} priority ${PRIORITIES.subnets + index}`,
     ];
@@ -43,7 +46,7 @@ export function routerLines(network: RegionNetwork, links: ReadonlyMap<string, s
   return [
     `route default ${OUT} table ${AWS_TABLE}`,
     `rule fwmark ${TO_AWS_MARK} lookup ${AWS_TABLE} priority ${PRIORITIES.aws}`,
-    // Within the network every address is local; one that nobody has is dropped on its way out, so that it is silent.
+    // Unassigned VPC addresses are routed to the uplink, where they are dropped silently.
     `route ${network.range} ${OUT} table ${LINKS_TABLE}`,
     `rule lookup ${LINKS_TABLE} priority ${PRIORITIES.links}`,
     ...subnets,
@@ -51,7 +54,10 @@ export function routerLines(network: RegionNetwork, links: ReadonlyMap<string, s
   ];
 }
 
-/** What the internet is told of a region. AWS's servers there answer machines at their private addresses. */
+/**
+ * Returns the routes from the internet namespace to a region. The private range is included so that the AWS endpoints
+ * can reply to instances.
+ */
 export function internetLines({ region, range, elasticAddresses }: RegionNetwork): readonly string[] {
   const through = `via ${routerAddress({ range })} dev ${region} onlink`;
   return [
@@ -60,7 +66,7 @@ export function internetLines({ region, range, elasticAddresses }: RegionNetwork
   ];
 }
 
-/** Commands that make of one list of lines another one; what stays is not touched. */
+/** Returns the `del` and `add` commands that turn `before` into `after`. Unchanged lines are left alone. */
 export function changes(before: readonly string[], after: readonly string[]): readonly string[] {
   const commands = (verb: string, lines: readonly string[]) => lines.map((line) => line.replace(' ', ` ${verb} `));
   return [

@@ -1,4 +1,7 @@
-/** The packet rules of a region's router, as text for `nft`: what the network's groups let through, who leaves as whom, and what AWS answers itself. */
+/**
+ * Generates the nftables ruleset of a region's router: security groups, NAT, and redirects to the emulated AWS
+ * services.
+ */
 
 import { covers } from '../../topology/cidr.ts';
 import { INTERNET, publicAddressOf, publicAddressOfLink } from '../world.ts';
@@ -10,17 +13,17 @@ export interface RouterState {
   readonly network: RegionNetwork;
   readonly awsAddresses: ReadonlyMap<string, string>;
   readonly links: readonly PluggedLink[];
-  /** Ranges of the region or of its zones that are lost. */
+  /** The CIDR blocks of a failed region or of its failed zones. */
   readonly lost: readonly string[];
-  /** Whether the links to other regions let nothing through. */
+  /** Whether all inter-region traffic is dropped. */
   readonly isCut: boolean;
 }
 
-/** Packets to AWS's own servers have it, and take the routes that lead there whatever the subnet's table says. */
+/** The firewall mark that routes packets to the emulated AWS services, regardless of the subnet's route table. */
 export const TO_AWS_MARK = 1;
 const TABLE = 'inet vpc';
 
-/** All rules and members anew, in one step: no packet meets a half of them, and open connections go on. */
+/** Returns a script that replaces the whole ruleset atomically, without breaking open connections. */
 export function rulesText(state: RouterState): string {
   const { network, links } = state;
   return [
@@ -37,7 +40,7 @@ export function rulesText(state: RouterState): string {
   ].join('\n');
 }
 
-/** Makes a link a member of its groups, and gives it its public address, or takes that away. */
+/** Adds or deletes an interface's security group memberships and public address mapping. */
 export function memberLines(verb: 'add' | 'delete', link: PluggedLink): readonly string[] {
   const { port, address, securityGroupIds, isPublic } = link;
   const element = (set: string, value: string) => `${verb} element ${TABLE} ${set} { ${value} }`;
@@ -69,7 +72,7 @@ function sets({ network, awsAddresses, lost }: RouterState): readonly string[] {
       'ipv4_addr',
       endpoints.flatMap(({ addresses }) => addresses),
     ),
-    // The public addresses of a lost zone are those of its gateways and balancers.
+    // A failed zone also loses the public addresses of its NAT gateways and load balancers.
     set(
       'lost',
       'ipv4_addr',
@@ -89,7 +92,7 @@ function sets({ network, awsAddresses, lost }: RouterState): readonly string[] {
   ];
 }
 
-/** A packet goes through when a rule of its sender's groups lets it out and one of its receiver's groups lets it in. */
+/** A packet must match an egress rule of the sender and an ingress rule of the receiver. */
 function groupChains({ rules }: RegionNetwork): readonly string[] {
   const lines = (way: Rule['way'], verdict: string) =>
     rules.filter((rule) => rule.way === way).map((rule) => `${ruleMatch(rule)} ${verdict}`);
@@ -98,7 +101,7 @@ function groupChains({ rules }: RegionNetwork): readonly string[] {
     ...lines('in', 'accept'),
     'drop',
     '}',
-    // Endpoints are no machines behind a link: they receive here, before their address is replaced.
+    // VPC endpoints have no interface, so their ingress rules are applied here, before DNAT.
     'chain arrive {',
     'ip daddr @endpoints goto receive',
     'accept',
@@ -128,7 +131,7 @@ function ruleMatch({ way, groupId, peer, protocol, fromPort, toPort }: Rule): st
 
 function peerText(peer: Peer): string {
   if ('groupId' in peer) return `@${peer.groupId}`;
-  // The only list that AWS keeps and templates name is that of S3, which answers where all of AWS does.
+  // The templates use only the S3 prefix list, and S3 shares the address of all emulated AWS APIs.
   return 'range' in peer ? peer.range : INTERNET.aws;
 }
 
@@ -141,7 +144,7 @@ function trafficText(protocol: string, fromPort: number, toPort: number): string
 function filterChains({ network, isCut }: RouterState): readonly string[] {
   const s3Subnets = network.subnets.filter(({ reachesS3 }) => reachesS3).map(({ range }) => range);
   const between = (direction: 'iifname' | 'oifname') => (isCut ? [`${direction} "peer*" drop`] : []);
-  // The name server has an address of the first subnet, and is in no zone.
+  // The VPC resolver has an address in the first subnet, but does not fail with that zone.
   const lost = ['saddr', 'daddr'].map((end) => `ip ${end} @lost ip ${end} != ${addressAt(network.range, 2)} drop`);
   return [
     'chain first {',
@@ -164,12 +167,12 @@ function filterChains({ network, isCut }: RouterState): readonly string[] {
     '}',
     'chain forward {',
     'type filter hook forward priority filter; policy drop;',
-    // Addresses that nobody has are routed there, so that they are silent.
+    // Unassigned VPC addresses are routed to the uplink so that they can be dropped silently here.
     `oifname "wan" ip daddr ${network.range} drop`,
     'iifname "wan" oifname "wan" drop',
     'ct state established,related accept',
     'iifname "link*" oifname != "link*" accept',
-    // The internet knows public addresses alone.
+    // The internet can reach only public addresses.
     'iifname "wan" ct status & dnat == 0 drop',
     'oifname "link*" goto receive',
     '}',
@@ -177,7 +180,7 @@ function filterChains({ network, isCut }: RouterState): readonly string[] {
     'type filter hook postrouting priority 300; policy accept;',
     ...lost,
     ...between('oifname'),
-    // Who has neither a gateway nor a public address gets nowhere.
+    // A host needs a NAT gateway or a public address to reach the internet.
     `oifname "wan" meta mark != ${TO_AWS_MARK} ip saddr ${network.range} drop`,
     '}',
   ];
@@ -200,7 +203,7 @@ function translationChains({ network }: RouterState): readonly string[] {
     'chain leaving {',
     'type nat hook postrouting priority srcnat; policy accept;',
     'oifname != "wan" accept',
-    // AWS's own servers see who asks.
+    // Skip SNAT, so that the AWS services see the caller's private address.
     `meta mark ${TO_AWS_MARK} accept`,
     ...(gateways.length > 0 ? [`snat ip to ip saddr map { ${gateways.join(', ')} }`] : []),
     'snat ip to ip saddr map @leaves_as',
@@ -208,7 +211,7 @@ function translationChains({ network }: RouterState): readonly string[] {
   ];
 }
 
-/** What AWS answers in each network without asking any group. */
+/** Returns the services that bypass security groups: instance metadata, DNS and NTP. */
 function servers({ range }: RegionNetwork): readonly { readonly match: string; readonly address: string }[] {
   const names = `ip daddr { 169.254.169.253, ${addressAt(range, 2)} }`;
   return [

@@ -1,4 +1,7 @@
-/** Changes to the network, one after the other. Hosts that are added while another change runs are added at once: all of a region's in one second. */
+/**
+ * Serializes network changes. Hosts that are added during another change are batched, so a whole region takes about a
+ * second.
+ */
 
 import type { Link } from '../world.ts';
 
@@ -9,7 +12,7 @@ export interface NewHost {
 
 type InTurn = <Result>(change: () => Promise<Result>) => Promise<Result>;
 
-/** Each change begins when the one before has ended, well or not. */
+/** Returns a queue that starts each change after the previous one has settled. */
 export function turns(): InTurn {
   let last: Promise<unknown> = Promise.resolve();
   return (change) => {
@@ -19,13 +22,16 @@ export function turns(): InTurn {
   };
 }
 
-/** @param addHosts answers why hosts were refused, by name. */
+/**
+ * Batches host additions.
+ * @param addHosts returns an error for each rejected host, by name.
+ */
 export function gathered(
   inTurn: InTurn,
   addHosts: (hosts: readonly NewHost[]) => Promise<ReadonlyMap<string, Error>>,
 ): {
   add(name: string, links: readonly Link[]): Promise<void>;
-  /** Hosts that come now wait for whatever is asked for before them. */
+  /** Closes the current batch, so that later hosts queue behind the changes requested before them. */
   end(): void;
 } {
   let open: { readonly hosts: NewHost[]; readonly added: ReturnType<typeof addHosts> } | undefined;

@@ -1,4 +1,4 @@
-/** The machines of an Auto Scaling group while they are replaced: which are new and ready, how one more starts, and how one leaves. */
+/** Lists, launches and terminates the instances of an Auto Scaling group during an instance refresh. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readGroups, startInNextSubnet } from '../machines/auto-scaling.ts';
@@ -9,7 +9,7 @@ import { type Member, nextToEnd } from './plan.ts';
 const TEMPLATE_TAG = 'aws:ec2launchtemplate:id';
 const VERSION_TAG = 'aws:ec2launchtemplate:version';
 const POLL_MS = 250;
-/** AWS's own bound on how long a target may take to leave is an hour; ours leave within 30 s. */
+/** AWS allows a deregistration delay of up to an hour. Our targets drain within 30 s. */
 const LEAVES_MS_MAX = 120_000;
 
 interface GroupOptions {
@@ -22,20 +22,20 @@ interface GroupOptions {
 }
 
 export interface RefreshedGroup {
-  /** How many it wants. */
+  /** Returns the desired capacity. */
   machines(): Promise<number>;
   look(): Promise<readonly Member[]>;
   start(): Promise<void>;
-  /** Ends a machine once its balancers send it nothing more, and the requests that it had are answered. */
+  /** Deregisters an instance, waits for its requests to drain, and terminates it. */
   end(id: string): Promise<void>;
-  /** Starts or ends machines until there are so many. Those that do no work go first. */
+  /** Launches or terminates instances to reach the given count. Instances that are not ready are terminated first. */
   keep(machines: number): Promise<void>;
 }
 
 export function createGroup(world: Pick<World, 'moto'>, options: GroupOptions): RefreshedGroup {
   const { region, groupName, balancers, network, warmUpSeconds, skipMatching } = options;
   const { moto } = world;
-  /** When a machine was first seen healthy, by its id. ms since the epoch */
+  /** When each instance was first seen healthy, in ms since the epoch. */
   const healthySince = new Map<string, number>();
   let atFirst: ReadonlySet<string> | undefined;
   const call = (service: string, operation: string, parameters: object) =>
@@ -78,9 +78,9 @@ export function createGroup(world: Pick<World, 'moto'>, options: GroupOptions): 
     end: async (id) => {
       const { group: declared, instances } = await read();
       const instance = instances.find((one) => one.id === id);
-      // Ended by something else.
+      // The instance has already been terminated.
       if (instance === undefined) return;
-      // Moto registers all members of a group again whenever it changes.
+      // Detach first, because moto re-registers all of a group's instances whenever the group changes.
       const own = { AutoScalingGroupName: groupName, InstanceIds: [id], ShouldDecrementDesiredCapacity: true };
       await call('autoscaling', 'DetachInstances', own);
       for (const TargetGroupArn of declared.TargetGroupARNs)
@@ -103,7 +103,7 @@ export function createGroup(world: Pick<World, 'moto'>, options: GroupOptions): 
   return group;
 }
 
-/** What balancers say of a machine. */
+/** Returns an instance's health in each of its target groups. */
 function statesOf({ id, interfaces }: Instance, balancers: Pick<Balancers, 'health'>) {
   const ids = [id, ...interfaces.map(({ address }) => address)];
   return balancers.health().filter(({ targetId }) => ids.includes(targetId));

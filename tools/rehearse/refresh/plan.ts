@@ -1,36 +1,36 @@
-/** Decides how an instance refresh goes on: which machine of a group comes or goes next. It forgets everything: the next look decides anew. */
+/** Pure functions that choose the next action of an instance refresh: launch, terminate, wait or finish. */
 
 export interface Member {
   readonly id: string;
   readonly zone: string;
-  /** Whether it was started from what the group has now. */
+  /** Whether the instance was launched from the group's current launch template. */
   readonly isNew: boolean;
-  /** Its balancers call it healthy, and one that is new has warmed up. */
+  /** Whether the instance is healthy and, if it is new, has finished its warm-up. */
   readonly isReady: boolean;
 }
 
-/** How many machines a group has while some are replaced. */
+/** The capacity limits of a group during a refresh. */
 export interface Bounds {
   readonly machines: number;
-  /** Those that are ready are never fewer because of the refresh. */
+  /** The refresh never reduces the number of ready instances below this. */
   readonly readyMin: number;
   readonly machinesMax: number;
 }
 
 export interface Preferences {
-  /** Percent of the machines that a group wants. */
+  /** A percentage of the desired capacity. */
   readonly minHealthyPercentage: number;
   readonly maxHealthyPercentage: number;
 }
 
 export type Move =
   | { readonly step: 'start' | 'wait' | 'done' }
-  | { readonly step: 'end' /** Of the machine. */; readonly id: string };
+  | { readonly step: 'end' /** The instance ID. */; readonly id: string };
 
 export function boundsOf(machines: number, { minHealthyPercentage, maxHealthyPercentage }: Preferences): Bounds {
   const most = Math.floor((machines * maxHealthyPercentage) / 100);
   const readyMin = Math.ceil((machines * minHealthyPercentage) / 100);
-  // Where the percentages leave no room for a whole machine, Auto Scaling starts one more all the same.
+  // If the percentages do not allow a whole extra instance, Auto Scaling launches one anyway.
   return { machines, readyMin, machinesMax: Math.max(most, readyMin + 1) };
 }
 
@@ -41,12 +41,12 @@ export function nextMove(members: readonly Member[], { machines, readyMin, machi
   }
   const next = nextToEnd(old, members);
   const ready = members.filter(({ isReady }) => isReady).length;
-  // One that does no work goes as soon as another one was started for it: it may only be slow.
+  // An instance that is not ready may only be slow, so it is terminated only after its replacement has launched.
   if (next !== undefined && (next.isReady ? ready : members.length) > readyMin) return { step: 'end', id: next.id };
   return { step: members.length < machinesMax ? 'start' : 'wait' };
 }
 
-/** Of those that may go, one that does no work, or else one of the zone with the most machines. */
+/** Prefers a candidate that is not ready, and then one in the zone with the most instances. */
 export function nextToEnd(candidates: readonly Member[], members: readonly Member[]): Member | undefined {
   const neighbours = (zone: string) => members.filter((one) => one.zone === zone).length;
   return candidates.toSorted(

@@ -1,4 +1,7 @@
-/** Instance refreshes: what Auto Scaling does when a deploy gives a group another launch template, and moto does not. */
+/**
+ * Emulates the instance refresh that Auto Scaling runs when a deployment changes a group's launch template. Moto lacks
+ * it.
+ */
 
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,7 +12,7 @@ import { createGroup, type RefreshedGroup } from './group.ts';
 import { boundsOf, nextMove, type Preferences } from './plan.ts';
 
 const LOOK_EVERY_MS = 1000;
-/** New machines warm up so much quicker than on AWS: nothing happens in that time that a rehearsal could show. */
+/** Divisor for the instance warm-up time, during which nothing observable happens in a rehearsal. */
 const WARMS_UP_QUICKER = 10;
 
 const percentage = z.coerce.number();
@@ -26,7 +29,7 @@ const policySchema = z.object({
 
 interface RefreshPreferences extends Preferences {
   readonly warmUpSeconds: number;
-  /** Whether machines stay that were started from what the group has. */
+  /** Whether to keep instances that already use the current launch template. */
   readonly skipMatching: boolean;
 }
 
@@ -47,23 +50,30 @@ export interface Refreshes {
   /** The newest first. */
   readonly all: readonly Refresh[];
   /**
-   * Replaces the machines of a group that a deploy has changed, as its update policy says, and waits for it, however long. Without a policy nothing happens.
-   * @throws Error when the refresh was cancelled
+   * Refreshes an updated group according to its update policy, and waits without a timeout. Does nothing if the group
+   * has no such policy.
+   * @throws Error if the refresh is cancelled.
    */
   follow(group: CreatedResource): Promise<void>;
-  /** Begins to replace the machines of a group. @throws Error when a refresh is under way */
+  /**
+   * Starts a refresh.
+   * @throws Error if one is already in progress.
+   */
   start(place: Pick<Refresh, 'region' | 'groupName'>, preferences: RefreshPreferences): Refresh;
-  /** Ends the refresh of a group that is under way, when its present step is done. @returns undefined when there is none */
+  /**
+   * Cancels a group's refresh after its current step.
+   * @returns undefined if no refresh is in progress.
+   */
   cancel(place: Pick<Refresh, 'region' | 'groupName'>): Refresh | undefined;
 }
 
 interface RefreshParts {
   readonly balancers: Balancers;
   readonly network: Pick<Network, 'isLost'>;
-  /** Has packets and names follow what the deploy has changed so far. */
+  /** Applies the deployment's changes so far to the network and DNS. */
   readonly settle: () => Promise<void>;
   readonly say: (line: string) => void;
-  /** The only region whose services run: elsewhere there is no machine to replace. */
+  /** If set, services run only in this region, so other regions have no instances to replace. */
   readonly only: string | undefined;
 }
 
@@ -153,7 +163,7 @@ async function replaceAll(
     const members = await group.look();
     const done = members.filter(({ isNew, isReady }) => isNew && isReady).length;
     run.percentageComplete = machines === 0 ? 100 : Math.min(100, Math.floor((done * 100) / machines));
-    const line = `  ${run.groupName}: ${done} of ${machines} machines are new`;
+    const line = `  ${run.groupName}: ${done} of ${machines} instances replaced`;
     if (line !== told) say(line);
     told = line;
     const move = nextMove(members, bounds);
@@ -165,7 +175,7 @@ async function replaceAll(
     else if (move.step === 'end') await group.end(move.id);
     else await sleep(LOOK_EVERY_MS);
   }
-  // Auto Scaling leaves what was replaced, and keeps the number of the group.
+  // After a cancellation, Auto Scaling keeps the replaced instances and restores the desired capacity.
   await group.keep(machines);
   run.status = 'Cancelled';
 }

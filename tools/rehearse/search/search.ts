@@ -1,4 +1,4 @@
-/** The search domain of a rehearsal: a real OpenSearch, behind TLS at the domain's address. */
+/** Emulates the OpenSearch Service domain with a real OpenSearch server behind a TLS proxy. */
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,14 +10,14 @@ import { startHaproxy } from '../balancers/haproxy.ts';
 import type { Network, World } from '../world.ts';
 import { searchLink } from './declared.ts';
 
-/** In the room, which has a `/run` of its own: the lines of a rehearsal go with it. */
+/** On the sandbox's private `/run`, so the indexed logs are discarded with the rehearsal. */
 const FOLDER = '/run/search';
-/** As long as AWS waits for a search. */
+/** The request timeout of Amazon OpenSearch Service. */
 const ANSWER_SECONDS_MAX = 300;
 
 /**
- * Starts the domain, if the templates have one. OpenSearch comes from Maven, which no room reaches: `fetchOpenSearch` of `tools/opensearch/server.ts`
- * goes before.
+ * Starts the domain if the templates declare one. The sandbox cannot reach Maven, so call `fetchOpenSearch`
+ * (`tools/opensearch/server.ts`) beforehand.
  */
 export async function openSearch(
   { registry, authority }: Pick<World, 'registry' | 'authority'>,
@@ -25,7 +25,7 @@ export async function openSearch(
 ): Promise<{ close(): Promise<void> }> {
   const [domain, ...others] = registry.ofType('AWS::OpenSearchService::Domain');
   if (domain === undefined) return { close: () => Promise.resolve() };
-  if (others.length > 0) throw new RangeError('search domains: got several, allowed: one');
+  if (others.length > 0) throw new RangeError('OpenSearch domains: got several, allowed: one');
   const link = searchLink(registry, domain);
   const namespace = `${readableName(domain.id)}.${link.region}`;
   await mkdir(FOLDER, { recursive: true });
@@ -36,7 +36,7 @@ export async function openSearch(
   ]);
   const [control, pem] = [join(FOLDER, 'control.sock'), join(FOLDER, 'domain.pem')];
   await writeFile(pem, `${certificate.trim()}\n${privateKey.trim()}\n`, { mode: 0o600 });
-  // It listens in the domain's namespace, and reaches OpenSearch in that of this process.
+  // HAProxy listens in the domain's namespace and connects to OpenSearch in this process's namespace.
   const text = `global
   stats socket ${control} mode 600 level admin
   nbthread 1
@@ -60,7 +60,7 @@ listen domain
   };
 }
 
-/** AWS's own name of the domain, and those of the certificate for the name that we give it. */
+/** Returns the names in the custom endpoint's certificate, plus the AWS-assigned endpoint. */
 function namesOf(registry: ResourceRegistry, domain: CreatedResource): readonly string[] {
   const { CustomEndpointCertificateArn: arn } = members(domain.declared['DomainEndpointOptions']);
   const own = typeof arn === 'string' ? certificateNames(registry, arn, domain.stack.region) : [];

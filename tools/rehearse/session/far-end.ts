@@ -1,9 +1,12 @@
-/** The far end of a forwarded port, as the agent of a machine is it: runs in the machine's network, and connects to a host and port for each connection. */
+/**
+ * The instance side of SSM port forwarding. It runs in the instance's network namespace and pipes each connection to
+ * the destination.
+ */
 
 import { Resolver } from 'node:dns/promises';
 import { connect, isIP, Server, type Socket } from 'node:net';
 
-/** Each network's own. */
+/** The VPC resolver. */
 const NAME_SERVER = '169.254.169.253';
 const LOCAL_NAMES = ['localhost', ''];
 
@@ -12,7 +15,7 @@ const [host = '', port = ''] = process.argv.slice(2);
 process.once('message', (_, server) => {
   if (server instanceof Server) server.on('connection', (near) => void join(near));
 });
-// Whoever opened the session has ended.
+// The parent process has exited.
 process.once('disconnect', () => process.exit(0));
 
 async function join(near: Socket): Promise<void> {
@@ -29,7 +32,7 @@ async function join(near: Socket): Promise<void> {
     [near, far],
     [far, near],
   ] as const) {
-    // What was sent before an orderly end still arrives.
+    // On a graceful close, `pipe` still delivers the buffered data.
     one.once('error', () => other.destroy()).pipe(other);
   }
 }

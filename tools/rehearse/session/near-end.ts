@@ -1,19 +1,19 @@
-/** The near end of a forwarded port: whoever connects to it is joined with an address that a machine reaches. */
+/** The local side of SSM port forwarding. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Server } from 'node:net';
 import { join } from 'node:path';
 
-/** An address, or a name as the machine's network knows it. */
+/** The host is an IP address, or a name that is resolved in the instance's VPC. */
 export interface Destination {
   readonly host: string;
   readonly port: number;
 }
 
 /**
- * Hands the connections of a server to a process in a machine's network.
- * @param machineName also that of its network namespace.
- * @returns the process, with which the way ends.
+ * Passes a listening socket to a forwarding process in an instance's network namespace.
+ * @param machineName the instance name, which is also the namespace name.
+ * @returns the forwarding process. Kill it to close the tunnel.
  */
 export function leadThrough(machineName: string, server: Server, { host, port }: Destination): ChildProcess {
   const program = [process.execPath, '--disable-warning=ExperimentalWarning', join(import.meta.dirname, 'far-end.ts')];

@@ -1,6 +1,7 @@
 /**
- * A session with a machine of the rehearsal: a shell, or a port that leads to where the machine can connect. Runs in the room, and takes the arguments
- * that AWS's own plugin takes: what StartSession answered, or the variable that holds it; region; operation; profile; what StartSession was asked; endpoint.
+ * A fake Session Manager plugin that opens a shell or forwards a port on a rehearsal instance. It runs in the sandbox.
+ * It takes the same arguments as the AWS plugin: the StartSession response (or the name of a variable that holds it),
+ * region, operation, profile, StartSession request and endpoint.
  */
 
 import { spawn } from 'node:child_process';
@@ -50,13 +51,13 @@ function openShell({ Parameters: given }: Request): void {
     },
     stdio: 'inherit',
   });
-  // A terminal sends these to the shell, too, for which they are meant.
+  // The terminal also sends these signals to the shell, which handles them.
   for (const signal of ['SIGINT', 'SIGQUIT'] as const) process.on(signal, () => undefined);
   shell.once('error', (error) => console.error(error.message));
   shell.once('close', (code) => process.exit(code ?? 1));
 }
 
-/** The first process of a machine's container, by the network that is the machine's. */
+/** Finds a container's init process by its network namespace. */
 function findLeader(name: string): string {
   const network = statSync(`/run/netns/${name}`).ino;
   const isLeader = (id: string) => {
@@ -66,10 +67,10 @@ function findLeader(name: string): string {
         /^NSpid:.*\t1$/m.test(readFileSync(`/proc/${id}/status`, 'utf8'))
       );
     } catch {
-      return false; // it has just ended
+      return false; // The process has just exited.
     }
   };
   const leader = readdirSync('/proc').find((id) => /^\d+$/.test(id) && isLeader(id));
-  if (leader === undefined) throw new Error(`the machine ${name} does not run`);
+  if (leader === undefined) throw new Error(`instance ${name} is not running`);
   return leader;
 }

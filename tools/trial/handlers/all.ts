@@ -1,4 +1,4 @@
-/** Every type of resource that a deploy on trial can make. */
+/** The handlers of all resource types that a trial deployment supports. */
 
 import { BALANCERS } from './balancers.ts';
 import { BUCKETS } from './buckets.ts';

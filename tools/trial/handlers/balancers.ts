@@ -1,4 +1,4 @@
-/** Load balancers, what they listen to and where they lead. */
+/** Resource handlers for load balancers, listeners, target groups and WAF. */
 
 import { items, members, type Properties } from '../../../operator/assembly.ts';
 import {
@@ -11,7 +11,7 @@ import {
   tagsOf,
 } from './resource-handler.ts';
 
-/** AWS's bound on names of balancers and target groups. */
+/** The AWS limit on load balancer and target group names. */
 const NAME_CHARACTERS_MAX = 32;
 
 export const BALANCERS: ResourceHandlers = {

@@ -1,4 +1,4 @@
-/** Buckets. */
+/** Resource handlers for S3 buckets and bucket policies. */
 
 import { items, members, type Properties } from '../../../operator/assembly.ts';
 import { type Ask, documentText, type ResourceHandlers, tagsOf } from './resource-handler.ts';
@@ -46,7 +46,7 @@ export const BUCKETS: ResourceHandlers = {
       BucketEncryption: { ServerSideEncryptionConfiguration: await encryptionRules(ask, Bucket) },
     }),
     taken: async (ask) => items((await ask('s3:ListBuckets'))['Buckets']).map((one) => String(members(one)['Name'])),
-    // The service has other words for the same rules than the template.
+    // The S3 API represents lifecycle rules differently from CloudFormation.
     writeOnly: ['LifecycleConfiguration'],
   },
   'AWS::S3::BucketPolicy': {
@@ -68,7 +68,7 @@ async function encryptionRules(ask: Ask, Bucket: string) {
   }));
 }
 
-/** CloudFormation has days in the names of members where S3 has members of their own. */
+/** Converts a CloudFormation lifecycle rule (`ExpirationInDays`) to the S3 API format (`Expiration.Days`). */
 function lifecycleRule(rule: Properties): object {
   const { ExpirationInDays: days, ExpiredObjectDeleteMarker: marker, Transitions: transitions, ...rest } = rule;
   return {

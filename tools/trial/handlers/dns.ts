@@ -1,4 +1,4 @@
-/** Hosted zones, their records, health checks, and certificates. */
+/** Resource handlers for Route 53 hosted zones, records and health checks, and for ACM certificates. */
 
 import { items, members, type TemplateValue } from '../../../operator/assembly.ts';
 import { at, create, found, type ResourceHandlers, tagsOf } from './resource-handler.ts';
@@ -72,7 +72,7 @@ export const DNS: ResourceHandlers = {
   },
   'AWS::CertificateManager::Certificate': {
     make: async (site, declared) => {
-      // CloudFormation writes the records of the validation itself, into the zones that the template names.
+      // CloudFormation writes the DNS validation records itself, so the named zones must exist.
       const { DomainValidationOptions: validation, ...rest } = declared;
       for (const { HostedZoneId: Id } of items(validation).map(members))
         await site.call('route53:GetHostedZone', { Id });

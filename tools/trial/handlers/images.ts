@@ -1,12 +1,13 @@
 /**
- * Image Builder, which moto lacks. Each part is held to the service's model, what it names has to exist, and a bake ends at once: with an image that has
- * nothing in it, under the parameter that launch templates name.
+ * Resource handlers for Image Builder, which moto lacks. They validate parameters against the service model and check
+ * that referenced resources exist. A bake immediately registers an empty AMI under the SSM parameter that launch
+ * templates use.
  */
 
 import { items, members, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
 import { at, type Made, type ResourceHandler, type ResourceHandlers, type Site, tagMap } from './resource-handler.ts';
 
-/** The word for each part in its ARN, and the call that creates it. */
+/** Maps each ARN resource type to its create operation. */
 const PARTS = {
   component: 'CreateComponent',
   'image-recipe': 'CreateImageRecipe',
@@ -48,7 +49,7 @@ export const IMAGES: ResourceHandlers = {
 
 type Review = (site: Site, declared: Properties) => Promise<void> | void;
 
-/** What a bake needs. */
+/** Returns a handler for a resource that a bake depends on. */
 function part(name: keyof typeof PARTS, review?: Review): ResourceHandler {
   return { ...checked(name, review), modelled: true };
 }
@@ -65,7 +66,7 @@ function checked(name: keyof typeof PARTS, review?: Review): ResourceHandler {
       );
       const arn = `arn:aws:imagebuilder:${site.region}:${site.account}:${place}${name === 'component' ? '/1' : ''}`;
       const other = site.registry.byPhysicalId(arn, site.region);
-      if (other !== undefined) throw new RangeError(`Name: got that of ${other.stack.name}/${other.id}`);
+      if (other !== undefined) throw new RangeError(`Name: already used by ${other.stack.name}/${other.id}`);
       return { physicalId: arn, attributes: { Arn: arn } };
     },
   };
@@ -81,7 +82,10 @@ function requireCreated(site: Site, arn: TemplateValue | undefined): void {
   if (site.registry.byPhysicalId(String(arn), site.region) === undefined) throw new RangeError(`${arn} does not exist`);
 }
 
-/** Puts an image where the distribution says. @returns its id in the region of the bake. */
+/**
+ * Registers an AMI in each region of the distribution configuration.
+ * @returns the AMI ID in the stack's region.
+ */
 async function bake(site: Site, distributionArn: TemplateValue | undefined, name: string): Promise<string> {
   const distribution = site.registry.byPhysicalId(String(distributionArn), site.region)?.declared;
   let baked = '';
@@ -97,7 +101,7 @@ async function bake(site: Site, distributionArn: TemplateValue | undefined, name
     const imageId = String(at(image, 'ImageId'));
     if (place.region === site.region) baked = imageId;
     for (const { ParameterName: Name } of items(places).map(members)) {
-      // Moto looks for an image of the type `aws:ec2:image` nowhere; the text is the same.
+      // Moto does not validate the `aws:ec2:image` data type, so a plain string is equivalent.
       await site.call('ssm:PutParameter', { Name, Value: imageId, Type: 'String', Overwrite: true }, place);
     }
   }

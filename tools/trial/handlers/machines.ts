@@ -1,4 +1,4 @@
-/** Machines: what they are started from, their groups, volumes and rights. */
+/** Resource handlers for launch templates, Auto Scaling groups, EBS volumes, IAM roles and instance profiles. */
 
 import { items, members, type TemplateValue } from '../../../operator/assembly.ts';
 import { ec2Tags } from './network.ts';
@@ -25,7 +25,7 @@ export const MACHINES: ResourceHandlers = {
         answer: 'LaunchTemplate',
         id: 'LaunchTemplateId',
       });
-      // Templates refer to the version as text.
+      // Templates expect the version as a string.
       return {
         ...made,
         attributes: { ...made.attributes, LatestVersionNumber: String(made.attributes['LatestVersionNumber']) },
@@ -76,7 +76,7 @@ export const MACHINES: ResourceHandlers = {
     make: async (site, declared) => {
       const PolicyName = site.generatedName(255);
       await site.call('autoscaling:PutScalingPolicy', { PolicyName, ...declared });
-      // Moto answers the ARN under a name that no client reads.
+      // Moto returns the ARN under a field name that clients ignore, so read it back.
       const parameters = { PolicyNames: [PolicyName] };
       return create(site, 'autoscaling:DescribePolicies', parameters, { answer: 'ScalingPolicies.0', id: 'PolicyARN' });
     },
@@ -149,7 +149,7 @@ export const MACHINES: ResourceHandlers = {
   },
 };
 
-/** Auto Scaling refuses a group whose machines could not start; moto starts them from an image that nobody has baked. */
+/** Checks that the AMI parameter exists. Auto Scaling rejects a group without a valid image, but moto accepts it. */
 async function requireImage(site: Site, launchTemplate: TemplateValue | undefined): Promise<void> {
   const id = String(members(launchTemplate)['LaunchTemplateId']);
   const image = String(at(site.registry.byPhysicalId(id, site.region)?.declared, 'LaunchTemplateData.ImageId'));
@@ -157,7 +157,10 @@ async function requireImage(site: Site, launchTemplate: TemplateValue | undefine
   if (Name !== undefined) await site.call('ssm:GetParameter', { Name });
 }
 
-/** Spreads the machines of a group over its subnets, as Auto Scaling does: moto starts each in whichever subnet the group has first at that moment. */
+/**
+ * Balances instances across subnets as Auto Scaling does. Moto always uses the first subnet, so the list is rotated
+ * before each launch.
+ */
 async function startMachines(
   site: Site,
   AutoScalingGroupName: string,

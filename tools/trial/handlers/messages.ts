@@ -1,4 +1,4 @@
-/** Topics, queues and mail. */
+/** Resource handlers for SNS, SQS and SES. */
 
 import { createHash } from 'node:crypto';
 import { items, members, type Properties } from '../../../operator/assembly.ts';
@@ -79,7 +79,7 @@ export const MESSAGES: ResourceHandlers = {
   },
   'AWS::SES::ConfigurationSetEventDestination': {
     make: async (site, declared) => {
-      // Moto has the call of version 1 alone, which knows the same words.
+      // Moto implements this call only in the SES v1 API, which has the same parameters.
       await site.call('ses:CreateConfigurationSetEventDestination', declared);
       const name = members(declared['EventDestination'])['Name'];
       return { physicalId: `${declared['ConfigurationSetName']}|${name}`, attributes: {} };
@@ -111,7 +111,7 @@ export const MESSAGES: ResourceHandlers = {
   },
 };
 
-/** Attributes as the text that SNS and SQS take. */
+/** Converts attribute values to strings, as SNS and SQS require. */
 function texts(properties: Properties): Properties {
   return Object.fromEntries(
     Object.entries(properties).map(([name, value]) => [
@@ -121,7 +121,7 @@ function texts(properties: Properties): Properties {
   );
 }
 
-/** The three records by which a domain lets SES sign its mail. Moto gives no tokens for them; these are as long as SES's. */
+/** Returns the three DKIM records. Moto provides no tokens, so these are fakes of the real length. */
 function dkimRecords(domain: string, region: string): Properties {
   const tokens = [1, 2, 3].map((number) =>
     createHash('sha256').update(`${region} ${domain} ${number}`).digest('hex').slice(0, 32),

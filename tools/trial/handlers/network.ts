@@ -1,12 +1,12 @@
-/** Networks, their subnets, ways out, links and rules. */
+/** Resource handlers for VPCs, subnets, routes, gateways, peering, endpoints, network interfaces and flow logs. */
 
 import { items, members, type Properties } from '../../../operator/assembly.ts';
 import { among, at, create, found, type ResourceHandlers, type Site, tagsOf } from './resource-handler.ts';
 
-/** Tags as the calls of EC2 take them. */
+/** Converts tags to EC2's `TagSpecifications` format. */
 export function ec2Tags(site: Site, resourceType: string, { Tags: own }: Properties) {
   const tags = tagsOf(site, own);
-  // EC2 refuses a specification without any tag.
+  // EC2 rejects a tag specification without tags.
   return { TagSpecifications: tags.length === 0 ? [] : [{ ResourceType: resourceType, Tags: tags }], Tags: undefined };
 }
 
@@ -17,7 +17,7 @@ export const NETWORK: ResourceHandlers = {
       const parameters = { ...rest, ...ec2Tags(site, 'vpc', declared) };
       const vpc = await create(site, 'ec2:CreateVpc', parameters, { answer: 'Vpc', id: 'VpcId' });
       const VpcId = vpc.physicalId;
-      // One attribute in each call, as EC2 wants it.
+      // EC2 accepts only one attribute per call.
       await site.call('ec2:ModifyVpcAttribute', { VpcId, EnableDnsSupport: { Value: support ?? true } });
       await site.call('ec2:ModifyVpcAttribute', { VpcId, EnableDnsHostnames: { Value: hostnames ?? false } });
       return vpc;
@@ -145,7 +145,7 @@ export const NETWORK: ResourceHandlers = {
         { ...declared, ...ec2Tags(site, 'vpc-peering-connection', declared) },
         { answer: 'VpcPeeringConnection', id: 'VpcPeeringConnectionId' },
       );
-      // CloudFormation does so by itself where both networks are of one account.
+      // CloudFormation accepts the peering automatically if both VPCs are in the same account.
       const region = String(declared['PeerRegion'] ?? site.region);
       const accepting = { VpcPeeringConnectionId: made.physicalId };
       await site.call('ec2:AcceptVpcPeeringConnection', accepting, { region });
@@ -202,11 +202,12 @@ export const NETWORK: ResourceHandlers = {
       const tags = ec2Tags(site, 'vpc-flow-log', rest);
       const answer = await site.call('ec2:CreateFlowLogs', { ...rest, ...tags, ResourceIds: [resourceId] });
       const id = at(answer, 'FlowLogIds.0');
-      if (typeof id !== 'string') throw new Error(`no flow log was made: ${JSON.stringify(answer['Unsuccessful'])}`);
+      if (typeof id !== 'string')
+        throw new Error(`the flow log was not created: ${JSON.stringify(answer['Unsuccessful'])}`);
       return { physicalId: id, attributes: { Id: id } };
     },
     read: among('ec2:DescribeFlowLogs', 'FlowLogs', 'FlowLogId'),
-    // The id says it.
+    // The API omits the type, because the resource ID implies it.
     writeOnly: ['ResourceType'],
   },
 };

@@ -1,4 +1,7 @@
-/** What watches, logs, backs up, corrects and deletes. */
+/**
+ * Resource handlers for operational services: CloudWatch, OpenSearch, Budgets, Scheduler, Systems Manager and AWS
+ * Backup.
+ */
 
 import { items, members, type Properties } from '../../../operator/assembly.ts';
 import {
@@ -85,7 +88,7 @@ export const OPERATION: ResourceHandlers = {
       return { physicalId: String(at(declared, 'Budget.BudgetName')), attributes: {} };
     },
     read: async (ask, { physicalId: BudgetName }, { Budget: budget }) => {
-      // The account is not in the properties; the call of the budget knows it from its caller.
+      // The account ID is not a template property, so it is read from the caller identity.
       const answer = await ask('budgets:DescribeBudgets', { AccountId: await accountId(ask) });
       const one = found(answer, 'Budgets', { BudgetName: String(members(budget)['BudgetName'] ?? BudgetName) });
       const notifications = await ask('budgets:DescribeNotificationsForBudget', {
@@ -126,7 +129,7 @@ export const OPERATION: ResourceHandlers = {
       ...members((await ask('ssm:DescribeDocument', { Name }))['Document']),
       Content: (await ask('ssm:GetDocument', { Name }))['Content'] ?? null,
     }),
-    // What CloudFormation does on a change.
+    // This property only controls how CloudFormation updates the document.
     writeOnly: ['UpdateMethod'],
   },
   'AWS::SSM::Association': {

@@ -1,22 +1,22 @@
-/** What each type of resource needs: the calls that create one, and those that read it back. */
+/** The interface for creating and reading back one resource type, and helpers for implementing it. */
 
 import { items, members, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
 import type { ResourceRegistry } from '../resource-registry.ts';
 
-/** Where a resource is made, and how AWS is asked there. */
+/** The stack and region of the resource being created, with a client for AWS calls. */
 export interface Site {
   readonly stackName: string;
   readonly id: string;
   readonly account: string;
   readonly region: string;
-  /** Tags of the stack, which CloudFormation gives to each resource that takes tags. */
+  /** The stack's tags, which CloudFormation propagates to all taggable resources. */
   readonly tags: readonly Tag[];
   readonly registry: ResourceRegistry;
   /** @param operation service and operation, for example `ec2:CreateVpc`. */
   call(operation: string, parameters: object, place?: { readonly region?: string }): Promise<Properties>;
-  /** Holds parameters to the model of a service that moto lacks. */
+  /** Validates parameters against the service model, for operations that moto lacks. */
   check(operation: string, parameters: object): Promise<Properties>;
-  /** The name that CloudFormation gives to what its template does not name. */
+  /** Generates a physical name as CloudFormation does for an unnamed resource. */
   generatedName(charactersMax: number): string;
 }
 
@@ -30,25 +30,33 @@ export interface Made {
   readonly attributes: Properties;
 }
 
-/** A call that reads, in one region. Its answer may be that to an earlier call with the same parameters. */
+/** A read-only API call in one region. The response may be cached. */
 export type Ask = (operation: string, parameters?: object) => Promise<Properties>;
 
 export interface ResourceHandler {
-  /** Creates it, from properties without any reference. */
+  /** Creates the resource from fully resolved properties. */
   make(site: Site, declared: Properties): Promise<Made>;
-  /** Its properties, under the template's names; undefined when it does not exist. What moto lacks has no such call. */
+  /**
+   * Returns the actual properties under their template names, or undefined if the resource does not exist. Omitted for
+   * types that moto lacks.
+   */
   readonly read?: (ask: Ask, made: Made, declared: Properties) => Promise<Properties | undefined>;
-  /** Moto lacks it, and `make` has the effect that other resources need. */
+  /** Set if moto lacks the type and `make` emulates the effects that other resources need. */
   readonly modelled?: true;
-  /** Properties, at whatever depth, that moto may not return: compared only when it does. */
+  /** Property names, at any depth, that are compared only if moto returns them. */
   readonly writeOnly?: readonly string[];
-  /** For a type whose call changes what has the name already, where CloudFormation refuses: the names that are taken. */
+  /**
+   * Lists the names in use. Needed where the create API overwrites an existing resource, which CloudFormation would
+   * reject.
+   */
   readonly taken?: (ask: Ask) => Promise<readonly string[]>;
 }
 
 export type ResourceHandlers = Readonly<Record<string, ResourceHandler>>;
 
-/** Creates a resource. `answer` is the part of the answer that describes it, and `id` the member that has its id. */
+/**
+ * Calls a create operation. `answer` is the path to the resource in the response, and `id` is the name of its ID field.
+ */
 export async function create(
   site: Site,
   operation: string,
@@ -58,23 +66,23 @@ export async function create(
   const whole = await site.call(operation, parameters);
   const attributes = members(answer === undefined ? whole : at(whole, answer));
   const physicalId = attributes[id];
-  if (typeof physicalId !== 'string') throw new RangeError(`${operation} answered without ${id}`);
+  if (typeof physicalId !== 'string') throw new RangeError(`the ${operation} response has no ${id}`);
   return { physicalId, attributes };
 }
 
-/** Finds a resource among all of its type, by the member that has its id. */
+/** Returns a `read` function that lists all resources of a type and picks one by its ID field. */
 export function among(operation: string, list: string, key: string): NonNullable<ResourceHandler['read']> {
   return async (ask, { physicalId }) => found(await ask(operation), list, { [key]: physicalId });
 }
 
-/** The item of a list that has these members. */
+/** Returns the item of a response list whose fields match `wanted`. */
 export function found(answer: Properties, list: string, wanted: Properties): Properties | undefined {
   return items(at(answer, list))
     .map(members)
     .find((one) => Object.entries(wanted).every(([key, value]) => String(one[key]) === String(value)));
 }
 
-/** What is at a path of an answer, such as `Vpc` or `LoadBalancers.0`. */
+/** Returns the value at a dotted path, such as `Vpc` or `LoadBalancers.0`. */
 export function at(value: TemplateValue | undefined, path: string): TemplateValue | undefined {
   return path.split('.').reduce<TemplateValue | undefined>((inner, key) => {
     if (Array.isArray(inner)) return inner[Number(key)];
@@ -82,18 +90,18 @@ export function at(value: TemplateValue | undefined, path: string): TemplateValu
   }, value);
 }
 
-/** The stack's tags with a resource's own, which go first. */
+/** Merges the stack's tags with a resource's tags, which take precedence. */
 export function tagsOf(site: Site, own: TemplateValue | undefined): readonly Tag[] {
   const given = items(own).map((one) => members(one) as unknown as Tag);
   return [...given, ...site.tags.filter(({ Key: key }) => !given.some((one) => one.Key === key))];
 }
 
-/** Tags where a service has them as a map. */
+/** Like `tagsOf`, for services that represent tags as a map. */
 export function tagMap(site: Site, own: TemplateValue | undefined): Properties {
   return { ...Object.fromEntries(site.tags.map(({ Key: key, Value: value }) => [key, value])), ...members(own) };
 }
 
-/** A document as the text that APIs take. */
+/** Serializes a JSON document unless it is already a string. */
 export function documentText(value: TemplateValue | undefined): string | undefined {
   return value === undefined || typeof value === 'string' ? value : JSON.stringify(value);
 }

@@ -1,4 +1,4 @@
-/** Secrets and the keys of KMS. */
+/** Resource handlers for Secrets Manager secrets and KMS keys. */
 
 import { members } from '../../../operator/assembly.ts';
 import { among, create, documentText, type ResourceHandlers, tagsOf } from './resource-handler.ts';
@@ -38,7 +38,7 @@ export const SECRETS: ResourceHandlers = {
       EnableKeyRotation: (await ask('kms:GetKeyRotationStatus', { KeyId }))['KeyRotationEnabled'] ?? null,
       KeyPolicy: (await ask('kms:GetKeyPolicy', { KeyId, PolicyName: 'default' }))['Policy'] ?? null,
     }),
-    // It is a parameter of the deletion.
+    // This property is used only when the key is deleted.
     writeOnly: ['PendingWindowInDays'],
   },
   'AWS::KMS::Alias': {

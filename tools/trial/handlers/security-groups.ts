@@ -1,4 +1,4 @@
-/** Security groups, and their rules one by one. */
+/** Resource handlers for security groups and their standalone rules. */
 
 import { items, members, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
 import { ec2Tags } from './network.ts';
@@ -16,7 +16,7 @@ export const SECURITY_GROUPS: ResourceHandlers = {
       };
       const group = await create(site, 'ec2:CreateSecurityGroup', parameters, { id: 'GroupId' });
       if (items(egress).length > 0) {
-        // EC2 lets a new group call everybody; CloudFormation takes that away when the template has rules of its own.
+        // A new group allows all egress. CloudFormation revokes that rule if the template declares egress rules.
         const everywhere = { IpProtocol: '-1', IpRanges: [{ CidrIp: '0.0.0.0/0' }] };
         const GroupId = group.physicalId;
         await site.call('ec2:RevokeSecurityGroupEgress', { GroupId, IpPermissions: [everywhere] });
@@ -29,7 +29,7 @@ export const SECURITY_GROUPS: ResourceHandlers = {
       const group = found(await ask('ec2:DescribeSecurityGroups'), 'SecurityGroups', { GroupId });
       return group && { ...group, GroupDescription: group['Description'] ?? null };
     },
-    // The list has the rules that other resources add, too: each is compared where it is declared.
+    // The actual list also contains standalone rules, which are compared separately.
     writeOnly: ['SecurityGroupEgress'],
   },
   'AWS::EC2::SecurityGroupIngress': rule('Ingress', 'Source'),
@@ -44,7 +44,7 @@ function rule(direction: 'Ingress' | 'Egress', side: Side): ResourceHandler {
       const parameters = { GroupId: declared['GroupId'], IpPermissions: [permission(declared, side)] };
       const answer = await site.call(`ec2:AuthorizeSecurityGroup${direction}`, parameters);
       const id = at(answer, 'SecurityGroupRules.0.SecurityGroupRuleId');
-      if (typeof id !== 'string') throw new Error('EC2 made no rule');
+      if (typeof id !== 'string') throw new Error('EC2 did not create the rule');
       return { physicalId: id, attributes: { Id: id } };
     },
     read: async (ask, made) => {
@@ -61,7 +61,7 @@ function rule(direction: 'Ingress' | 'Egress', side: Side): ResourceHandler {
         [`${side}PrefixListId`]: one['PrefixListId'] ?? null,
       };
     },
-    // Returned for ranges, not for groups.
+    // Moto returns descriptions for CIDR rules, but not for group references.
     writeOnly: ['Description'],
   };
 }
