@@ -1,4 +1,4 @@
-/** The program of a ring node ends by a code that says whether trying again helps, and with a line that says what to do. */
+/** Tests the sidecar's error messages and exit codes, which indicate whether a retry can help. */
 
 import { spawnSync } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -33,7 +33,7 @@ function render(settings: Readonly<Record<string, string>> = {}) {
   return { status, stdout, stderr };
 }
 
-test('a node is configured, and its volume refused to another node', async () => {
+test('configures a node, and rejects its volume for another node', async () => {
   const now = Date.now();
   await writeFile(join(folder, 'secret.json'), JSON.stringify(await nodeSecret(RING_NODE.RING_NODE_ADDRESS, now)), {
     mode: 0o600,
@@ -49,11 +49,11 @@ test('a node is configured, and its volume refused to another node', async () =>
   });
 });
 
-test('a secret that is not there yet is worth another try', () => {
+test('exits with a retryable code if the secret is missing', () => {
   expect(render()).toMatchObject({ status: 1, stdout: expect.stringContaining('secret.json cannot be read') });
 });
 
-test('wrong settings are not, and are named', () => {
+test('exits with the configuration error code and names invalid settings', () => {
   expect(render({ RING_NODE_RACK: 'us east' })).toMatchObject({
     status: WRONG_SETTINGS,
     stderr: expect.stringContaining('RING_NODE_RACK: got "us east", allowed: a zone id, for example use1-az1'),

@@ -1,4 +1,4 @@
-/** Settings of one ring node, for tests that change some of them. */
+/** Valid settings of one Cassandra node, for tests to override. */
 
 export const RING_NODE = {
   RING_NODE_NAME: 'ring-1',

@@ -1,4 +1,4 @@
-/** What `picl-idp doctor` says of ring nodes that give no sign of life. */
+/** Tests how `picl-idp doctor` reports Cassandra nodes that are down. */
 
 import { expect, test } from '@jest/globals';
 import type { PlannedNode, RingPlan } from '../../app/operator/cluster/ring-plan.ts';
@@ -17,7 +17,7 @@ const node = (number: number, dataCentre: string): PlannedNode => ({
 const [FIRST, SECOND, THIRD] = [node(1, 'east'), node(2, 'east'), node(3, 'west')];
 const PLAN: RingPlan = { name: 'prod', dataCentres: [], nodes: [FIRST, SECOND, THIRD] };
 
-/** @param away for how long each node that answers misses ring-3. */
+/** @param away the downtime of ring-3 according to each responding node. */
 function findSilent(away: Readonly<Record<string, number>>) {
   const hosts = hostsThatAnswer({
     status: async ({ name }) => {
@@ -29,22 +29,22 @@ function findSilent(away: Readonly<Record<string, number>>) {
   return silentFinding([THIRD], { named: 'prod', plan: PLAN, openHosts: () => hosts });
 }
 
-test('who is away for longer than writes are kept is to be repaired, by the word of who missed it longest', async () => {
+test('recommends a repair if the longest reported downtime exceeds the hint window', async () => {
   expect(await findSilent({ 'ring-1': HOUR_MS, 'ring-2': 5 * HOUR_MS })).toEqual({
     subject: 'ring nodes',
     verdict: 'fault',
-    detail: 'no sign of life of ring-3 at 10.0.0.3 for 5.0 h',
+    detail: 'no heartbeat from ring-3 at 10.0.0.3 for 5.0 h',
     remedy:
-      'npx picl-idp cluster init prod raises those without a machine, and says what the others lack; writes were kept for 3 h: repair ring-3 before clients are served there again, as docs/ring-operation.md says',
+      'npx picl-idp cluster init prod starts nodes that have no instance and diagnoses the others; hints are kept for only 3 h: repair ring-3 before serving clients there again (see docs/ring-operation.md)',
   });
 });
 
 test.each([
-  ['is away for less', { 'ring-1': 3 * HOUR_MS }, ' for 3.0 h'],
-  ['nobody can tell of', {}, ''],
-])('who %s needs no repair that is known of', async (_who, away, told) => {
+  ['is within the hint window', { 'ring-1': 3 * HOUR_MS }, ' for 3.0 h'],
+  ['is unknown', {}, ''],
+])('recommends no repair if the downtime %s', async (_who, away, told) => {
   expect(await findSilent(away)).toMatchObject({
-    detail: `no sign of life of ring-3 at 10.0.0.3${told}`,
-    remedy: 'npx picl-idp cluster init prod raises those without a machine, and says what the others lack',
+    detail: `no heartbeat from ring-3 at 10.0.0.3${told}`,
+    remedy: 'npx picl-idp cluster init prod starts nodes that have no instance and diagnoses the others',
   });
 });

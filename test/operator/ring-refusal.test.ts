@@ -1,4 +1,7 @@
-/** What `picl-idp doctor` says of a ring that it cannot log into: who answers is at fault, who does not may be out of reach. */
+/**
+ * Tests how `picl-idp doctor` reports failed Cassandra logins. A bad response is an error, but an unreachable endpoint
+ * is not.
+ */
 
 import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
@@ -27,7 +30,7 @@ beforeAll(async () => {
   certificate = await createNodeCertificate(authority, { address: HOST, domainNames: [NAME] }, now);
 });
 
-/** Doctor's only finding, of a ring node that can read no logins. */
+/** Returns doctor's only finding for a fake node that cannot authenticate. */
 async function findOnly({
   port,
   authorityPem = authority.certificatePem,
@@ -55,7 +58,7 @@ async function findOnly({
     accountsHost: 'accounts.example',
     readBackups: async () => new Map(),
     openHosts: () => {
-      throw new RangeError('nobody who cannot log in asks machines');
+      throw new RangeError('doctor must not query instances after a failed login');
     },
   };
   const findings = await findRing(target);
@@ -76,7 +79,7 @@ function answer(frame: Buffer): Buffer {
   }
 }
 
-/** An answer on the stream of its question. */
+/** Builds a response frame with the request's stream ID. */
 function framed(question: Buffer, opcode: number, body: Buffer): Buffer {
   const header = Buffer.alloc(HEADER_BYTES);
   header.writeUInt8(0x84, 0);
@@ -92,45 +95,45 @@ function text(value: string): Buffer {
   return bytes;
 }
 
-test('another authority than the one that signed its certificate is a fault', async () => {
+test('reports a wrong CA as an error', async () => {
   const { certificatePem: authorityPem } = await createAuthority('another', Date.now());
   expect(await findOnly({ authorityPem })).toMatchObject({
     verdict: 'fault',
-    detail: expect.stringContaining('was not signed by the authority in the secret of role operator'),
+    detail: expect.stringContaining('was not signed by the CA in the secret of role operator'),
     remedy: 'authorityPem of that secret must be the certificate of the secret ring-authority/clients',
   });
 });
 
-test('a certificate for another name is a fault', async () => {
+test('reports a certificate name mismatch as an error', async () => {
   expect(await findOnly({ certificateName: 'ring.internal.idp.example.org' })).toMatchObject({
     verdict: 'fault',
     detail: expect.stringContaining('is not for ring.internal.idp.example.org but for'),
-    remedy: 'name a ring node or its balancer by --contact HOST:PORT',
+    remedy: 'pass a Cassandra node or its load balancer as --contact HOST:PORT',
   });
 });
 
-test('a certificate that has expired is a fault', async () => {
+test('reports an expired certificate as an error', async () => {
   const identity = { address: HOST, domainNames: [NAME] } as const;
   const presented = await createNodeCertificate(authority, identity, Date.now() - 3 * YEAR_MS);
   expect(await findOnly({ presented })).toMatchObject({
     verdict: 'fault',
     detail: expect.stringMatching(/^the certificate at [\d.:]+ is not valid now \(CERT_HAS_EXPIRED\)$/),
-    remedy: expect.stringContaining('renew it'),
+    remedy: expect.stringContaining('renew the certificate'),
   });
 });
 
-test('a ring that can check no login is a fault', async () => {
+test('reports unavailable authentication as an error', async () => {
   expect(await findOnly({})).toMatchObject({
     verdict: 'fault',
     detail: expect.stringMatching(`cannot check logins: .*${NO_QUORUM}$`),
-    remedy: 'raise the ring nodes that are down',
+    remedy: 'start the Cassandra nodes that are down',
   });
 });
 
-test('nobody there is none', async () => {
+test('does not report an unreachable endpoint as an error', async () => {
   expect(await findOnly({ port: 1 })).toEqual({
     subject: 'ring at 127.0.0.1:1',
     verdict: 'cannot-tell',
-    detail: expect.stringContaining('no ring node answers at 127.0.0.1:1: connect ECONNREFUSED'),
+    detail: expect.stringContaining('no Cassandra node responds at 127.0.0.1:1: connect ECONNREFUSED'),
   });
 });

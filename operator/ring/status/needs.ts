@@ -43,7 +43,9 @@ type MakeNeed = (what: string, remedy: string) => Need;
 function* ownNeeds({ machine, overview, fault }: ReportedNode, named: string, need: MakeNeed): Iterable<Need> {
   if (fault !== undefined) {
     const remedy =
-      machine === undefined ? `npx picl-idp cluster init ${named} starts its instance` : article('A ring node is down');
+      machine === undefined
+        ? `npx picl-idp cluster init ${named} starts its instance`
+        : article('Cassandra node is down');
     yield need(`is unhealthy: ${fault}`, remedy);
   }
   const { waitsForRestart, volumeUsedPercent, certificateDays, repairs } = overview ?? {};
@@ -55,7 +57,7 @@ function* ownNeeds({ machine, overview, fault }: ReportedNode, named: string, ne
       `npx picl-idp ring roll ${named}`,
     );
   if ((volumeUsedPercent ?? 0) > GROW_AT_PERCENT) {
-    yield need(`has used ${volumeUsedPercent} % of its volume`, article('A ring volume fills up'));
+    yield need(`has used ${volumeUsedPercent} % of its volume`, article('Cassandra disk usage is high'));
   }
   if ((certificateDays ?? CERTIFICATE_DAYS_MIN) < CERTIFICATE_DAYS_MIN) {
     yield need(`has a certificate that expires in ${certificateDays} days`, `npx picl-idp keys renew ${named}`);
@@ -85,5 +87,5 @@ function backupNeeds({ backupAt }: ReportedNode, now: number, need: MakeNeed): r
   const hours = backupAt === null ? undefined : Math.floor((now - backupAt) / HOUR_MS);
   if (hours !== undefined && hours <= BACKUP_HOURS_MAX) return [];
   const what = hours === undefined ? 'has no backup' : `has had no backup for ${hours} hours`;
-  return [need(what, article('No backup was made for a day'))];
+  return [need(what, article('Daily backup is missing'))];
 }

@@ -45,6 +45,6 @@ function requireBackups(backups: Backups, now: number): void {
   const without = [...backups].filter(([, own]) => !own.some(isFresh)).map(([name]) => name);
   if (without.length === 0) return;
   throw new ClusterRefused(
-    `a rollback needs backups, and there is none of ${without.join(', ')} from the last ${BACKUP_HOURS_MAX} hours: docs/runbook.md, No backup was made for a day`,
+    `a rollback needs backups, and there is none of ${without.join(', ')} from the last ${BACKUP_HOURS_MAX} hours: docs/runbook.md, Daily backup is missing`,
   );
 }

@@ -1,4 +1,4 @@
-/** The command writes a node's configuration before Cassandra starts, shows what differs and corrects it; here Cassandra is not there. */
+/** Tests `configuration render`, `show` and `correct` without a running Cassandra. */
 
 import { readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -17,14 +17,14 @@ import { nodeSecret } from './node.ts';
 
 const NOW = Date.parse('2026-10-01T00:00:00Z');
 const DAY_MS = 86_400_000;
-/** Nothing listens there. */
+/** A port with no listener. */
 const SILENT_PORT = '1';
 
 let secret: NodeSecret;
 let folder: string;
 let environment: Readonly<Record<string, string>>;
 let printed: string[];
-/** Takes each line of the log as it is written. */
+/** Receives each log line as it is written. */
 let onLogged: (line: string) => void;
 
 beforeAll(async () => {
@@ -71,7 +71,7 @@ async function change(file: string, from: string, to: string): Promise<void> {
   await writeFile(path, text.replace(from, to));
 }
 
-test('what was rendered is as it should be', async () => {
+test('reports no drift after rendering', async () => {
   expect(await run(['render'])).toBe(0);
   expect((await readdir(join(folder, 'conf'))).sort()).toEqual([
     'cassandra-rackdc.properties',
@@ -87,11 +87,11 @@ test('what was rendered is as it should be', async () => {
     'started-with.json',
   ]);
   expect(await run(['show'])).toBe(0);
-  expect(printed).toEqual(['Cassandra does not answer: only files were looked at']);
+  expect(printed).toEqual(['Cassandra is not responding: only files were checked']);
   expect(await configurationDrift(readRingNodeConfig(environment))).toEqual([]);
 });
 
-test('a node without rows is told to stream them, and waits for no restart once it has them', async () => {
+test('configures an empty node to stream, and requires no restart after it joins', async () => {
   await writeJoinMode(join(folder, 'data'), 'replace');
   await run(['render']);
   expect(await readFile(join(folder, 'conf/java-arguments'), 'utf8')).toContain(
@@ -106,7 +106,7 @@ test('a node without rows is told to stream them, and waits for no restart once 
   expect(await readFile(join(folder, 'conf/cassandra.yaml'), 'utf8')).toContain('auto_bootstrap: false');
 });
 
-test('a restored node trusts no other at each start, whoever corrects it, until it is told to meet them', async () => {
+test('keeps a restored node isolated across renders and corrections until isolation is ended', async () => {
   const trusted = async () => (await readFile(join(folder, 'conf/internode-authorities.pem'), 'utf8')).trim();
   await writeJoinMode(join(folder, 'data'), 'restore-node');
   for (let start = 0; start < 2; start += 1) {
@@ -120,24 +120,24 @@ test('a restored node trusts no other at each start, whoever corrects it, until 
   }
 });
 
-test('what was changed by hand is shown, and corrected', async () => {
+test('shows and corrects manual changes', async () => {
   await run(['render']);
   await change('cassandra.yaml', 'read_request_timeout: 1500ms', 'read_request_timeout: 9000ms');
   await change('java-arguments', '-Xss256k', '-Xss512k');
   expect(await configurationDrift(readRingNodeConfig(environment))).toEqual(['cassandra.yaml', 'java-arguments']);
   expect(await run(['show'])).toBe(1);
   expect(printed[0]?.split('\n')).toEqual([
-    'is not as it should be; `configuration correct` fixes it while Cassandra runs:',
+    'drift that `configuration correct` fixes at runtime:',
     '  cassandra.yaml: read_request_timeout: 9000ms -> 1500ms',
-    'is not as it should be; `configuration correct` writes it for the next start:',
+    'drift that `configuration correct` fixes for the next start:',
     '  java-arguments: -Xss: 512k -> 256k',
-    'Cassandra does not answer: only files were looked at',
+    'Cassandra is not responding: only files were checked',
   ]);
   expect(await run(['correct'])).toBe(0);
   expect(await run(['show'])).toBe(0);
 });
 
-test('what is corrected is told while it still is as it was', async () => {
+test('logs drift before correcting it', async () => {
   await run(['render']);
   await change('java-arguments', '-Xss256k', '-Xss512k');
   const found: string[] = [];
@@ -148,7 +148,7 @@ test('what is corrected is told while it still is as it was', async () => {
   expect(found).toEqual([expect.stringContaining('-Xss512k')]);
 });
 
-test('what Cassandra was not started with waits for a restart, also after the files are right', async () => {
+test('still reports a pending restart after the files are corrected', async () => {
   await run(['render']);
   const settings = { RING_NODE_SEEDS: '10.20.40.20' };
   expect(await run(['correct'], { settings })).toBe(0);
@@ -170,7 +170,7 @@ test('what Cassandra was not started with waits for a restart, also after the fi
   expect(await run(['show'], { settings })).toBe(0);
 });
 
-test('certificates that were changed are written, and no key is shown', async () => {
+test('writes changed certificates without printing keys', async () => {
   await run(['render']);
   const next = await nodeSecret(RING_NODE.RING_NODE_ADDRESS, NOW);
   await writeFile(join(folder, 'secret.json'), JSON.stringify(next), { mode: 0o600 });
@@ -180,7 +180,7 @@ test('certificates that were changed are written, and no key is shown', async ()
   expect(await readFile(join(folder, 'conf/clients.pem'), 'utf8')).toContain(next.clients.certificatePem);
 });
 
-test('a node that must not start gets no configuration', async () => {
+test('writes no configuration if the startup checks fail', async () => {
   await run(['render']);
   await rm(join(folder, 'conf'), { recursive: true });
   await mkdir(join(folder, 'conf'));
@@ -192,7 +192,7 @@ test('a node that must not start gets no configuration', async () => {
   expect(await run(['render', '--though-away'], { now: NOW + 10 * DAY_MS })).toBe(0);
 });
 
-test('a secret of another node is refused before anything is written', async () => {
+test("rejects another node's secret before writing anything", async () => {
   const settings = { RING_NODE_ADDRESS: '10.20.41.21' };
   await expect(run(['render'], { settings })).rejects.toThrow('not for 10.20.41.21');
   expect(await readdir(folder)).toEqual(['conf', 'data', 'secret.json']);
@@ -200,15 +200,15 @@ test('a secret of another node is refused before anything is written', async () 
   expect(await readdir(join(folder, 'conf'))).toEqual([]);
 });
 
-test('a secret that is not there, or has another shape, is refused by its name', async () => {
+test('names a missing or malformed secret', async () => {
   await expect(run(['render'], { settings: { RING_NODE_SECRET: 'file:/nowhere.json' } })).rejects.toThrow(
     'secret file /nowhere.json cannot be read',
   );
   await writeFile(join(folder, 'secret.json'), JSON.stringify({ ...secret, clients: {} }));
-  await expect(run(['render'])).rejects.toThrow('has not the shape it must have: clients.certificatePem');
+  await expect(run(['render'])).rejects.toThrow('does not match its schema: clients.certificatePem');
 });
 
-test('every setting at fault is named at once', async () => {
+test('reports all invalid settings at once', async () => {
   const settings = { RING_NODE_RACK: 'us east', RING_NODE_JMX_PORT: 'none' };
   await expect(run(['show'], { settings })).rejects.toThrow(
     /RING_NODE_RACK: got "us east"[\s\S]*RING_NODE_JMX_PORT: got "none"/u,

@@ -1,4 +1,4 @@
-/** A commit log after its disk was full: what was never begun goes, and nothing else. */
+/** Tests the removal of empty commit log segments after a full disk. */
 
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { removeUnbegunSegments } from '../../../app/cassandra-node/configuration/commit-log.ts';
 
 const SEGMENT_BYTES = 3 * 2 ** 20 + 7;
-/** As Cassandra 5 begins a segment: its version, its id, and no parameters. */
+/** A Cassandra 5 segment header: version, ID and empty parameters. */
 const HEADER = Buffer.from('00000008000001a29f3465e900027b7dcdebde3a', 'hex');
 
 let data: string;
@@ -22,7 +22,7 @@ const segment = (...written: readonly { readonly bytes: Buffer; readonly at: num
   return file;
 };
 
-test('segments of zeros are removed; those with a header, or with anything at all, stay, and so do other files', () => {
+test('removes only segments that are all zeros', () => {
   const files = {
     'CommitLog-8-1.log': segment({ bytes: HEADER, at: 0 }),
     'CommitLog-8-2.log': segment(),
@@ -36,4 +36,4 @@ test('segments of zeros are removed; those with a header, or with anything at al
   expect(readdirSync(join(data, 'commitlog')).sort()).toEqual(['CommitLog-8-1.log', 'CommitLog-8-3.log', 'other.log']);
 });
 
-test('a node that never ran has no commit log', () => expect(removeUnbegunSegments(data)).toEqual([]));
+test('tolerates a missing commit log directory', () => expect(removeUnbegunSegments(data)).toEqual([]));

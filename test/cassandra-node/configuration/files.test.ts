@@ -1,4 +1,4 @@
-/** Configuration files are written whole or not at all, for their folder's owner and group alone. */
+/** Tests the atomicity, mode and ownership of configuration file writes. */
 
 import { chmod, chown, lstat, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(folder, { recursive: true }));
 
-test('files are for their owner and group, whatever was there and whatever the umask takes', async () => {
+test('limits access to owner and group, regardless of the old mode and the umask', async () => {
   await writeFile(join(folder, 'one'), 'before', { mode: 0o666 });
   const umask = process.umask(0o077);
   try {
@@ -28,8 +28,8 @@ test('files are for their owner and group, whatever was there and whatever the u
   for (const name of ['one', 'two']) expect((await lstat(join(folder, name))).mode & 0o777).toBe(0o640);
 });
 
-test('what root writes belongs to whom the folder belongs', async () => {
-  // Only root can give a folder away; another user's own files have one owner in any case.
+test("gives files written by root the directory's owner", async () => {
+  // Only root can change a directory's owner. For other users, the owners match anyway.
   const uid = process.getuid?.() === 0 ? 1234 : (process.getuid?.() ?? 0);
   const gid = process.getuid?.() === 0 ? 4321 : (process.getgid?.() ?? 0);
   await chown(folder, uid, gid);
@@ -37,7 +37,7 @@ test('what root writes belongs to whom the folder belongs', async () => {
   expect(await lstat(join(folder, 'one'))).toMatchObject({ uid, gid });
 });
 
-test('a link is replaced, and not written through', async () => {
+test('replaces a symlink instead of following it', async () => {
   await mkdir(join(folder, 'elsewhere'));
   await writeFile(join(folder, 'elsewhere/kept'), 'kept');
   await chmod(folder, 0o750);
@@ -48,17 +48,17 @@ test('a link is replaced, and not written through', async () => {
   expect((await lstat(join(folder, 'one'))).isSymbolicLink()).toBe(false);
 });
 
-test('a write that fails leaves what was there, and nothing half written', async () => {
+test('leaves the old content and no partial file after a failed write', async () => {
   await mkdir(join(folder, 'one'));
   await expect(writeConfiguration(folder, [{ name: 'one', text: 'first' }])).rejects.toMatchObject({ code: 'EISDIR' });
   expect(await readdir(folder)).toEqual(['one']);
 });
 
-test('a folder that is not there is not made: whose would it be', async () => {
+test('does not create a missing directory', async () => {
   await expect(writeConfiguration(join(folder, 'absent'), [])).rejects.toMatchObject({ code: 'ENOENT' });
 });
 
-test('a file that is not there has no text, and one that cannot be read is a fault', async () => {
+test('returns undefined for a missing file, and throws for an unreadable one', async () => {
   expect(await readIfThere(join(folder, 'absent'))).toBeUndefined();
   await expect(readIfThere(folder)).rejects.toMatchObject({ code: 'EISDIR' });
 });

@@ -1,4 +1,7 @@
-/** Cassandra's log files, written by the logback that Cassandra brings: none is ever renamed, and a new start goes on in the last one. */
+/**
+ * Tests the logging configuration with Cassandra's bundled logback: files are never renamed, and a restart appends to
+ * the last one.
+ */
 
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -34,7 +37,7 @@ beforeAll(async () => {
 }, TEST_MS_MAX);
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** @returns what it prints. */
+/** @returns the program's output. */
 async function writeLines(from: number, to: number): Promise<string> {
   const settings = ['-cp', `${jars}/*`, `-Dlogback.configurationFile=${join(folder, 'logback.xml')}`];
   const env = { PATH: process.env['PATH'], LOGS_DIRECTORY: join(folder, 'logs') };
@@ -48,7 +51,7 @@ const read = () => {
 };
 
 test(
-  'files only grow, also over a restart, and have every line once, without addresses',
+  'appends each line exactly once across a restart, with email addresses masked',
   async () => {
     expect(await writeLines(0, 22)).toBe('');
     const before = read();

@@ -1,4 +1,4 @@
-/** A ring node takes the volume that is mounted for it. Only root can give its files to the volume's owner. */
+/** Tests the startup checks on a real mount. Needs root to change file ownership. */
 
 import { rm } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
@@ -9,8 +9,8 @@ import { RING_NODE } from '../settings.ts';
 
 const START = { now: Date.parse('2026-10-20T12:00:00Z'), claimVolume: false, thoughAway: false };
 
-test('a mounted volume is taken', async () => {
-  // A file system of its own on every Linux.
+test('accepts a mounted volume', async () => {
+  // This path is a separate file system on every Linux host.
   const config = readRingNodeConfig({
     ...RING_NODE,
     RING_NODE_VOLUME: 'mounted',

@@ -1,10 +1,10 @@
-/** A ring node's description and secret for tests of its configuration. */
+/** Fixtures for the configuration tests: node descriptions and secrets. */
 
 import type { RingNodeDescription } from '../../../app/cassandra-node/configuration/description.ts';
 import type { NodeSecret } from '../../../app/cassandra-node/configuration/node-secret.ts';
 import { createAuthority, createNodeCertificate } from '../../../app/operator/keys/ring-certificates.ts';
 
-/** A node as tests start many of them. */
+/** A small node, as used in test clusters. */
 export const SMALL_NODE: RingNodeDescription = {
   name: 'ring-1',
   address: '198.18.1.1',
@@ -23,7 +23,7 @@ export const SMALL_NODE: RingNodeDescription = {
   hintWindowMs: 60_000,
 };
 
-/** As `keys init` makes it. */
+/** Creates a secret in the same way as `keys init`. */
 export async function nodeSecret(address: string, now: number): Promise<NodeSecret> {
   const [nodes, clients] = await Promise.all([
     createAuthority('picl-idp test ring nodes', now),

@@ -1,4 +1,4 @@
-/** One description makes every file of a ring node, of a server's and of a small one of tests, and a secret of no use is refused. */
+/** Tests the rendered configuration of deployed and test nodes, and the validation of their secrets. */
 
 import { expect, test } from '@jest/globals';
 import { readRingNodeConfig } from '../../../app/cassandra-node/config.ts';
@@ -21,7 +21,7 @@ function settings(description = SERVER): Readonly<Record<string, string>> {
   return Object.fromEntries(yamlSettings(textOf(renderSettings(description), 'cassandra.yaml')));
 }
 
-test('a server’s node has sixteen tokens, joins at once, and is found at its own address', () => {
+test('gives a deployed node 16 tokens, no bootstrap and its configured address', () => {
   expect(settings()).toMatchObject({
     cluster_name: 'picl-idp-test',
     num_tokens: '16',
@@ -36,14 +36,14 @@ test('a server’s node has sixteen tokens, joins at once, and is found at its o
   );
 });
 
-test('a node that is no seed chooses its tokens by those of the others', () => {
+test('uses token allocation for a non-seed', () => {
   const later = describeNode(readRingNodeConfig({ ...RING_NODE, RING_NODE_SEEDS: '10.20.41.20' }), MACHINE);
   expect(settings(later)).toMatchObject({ num_tokens: '16', allocate_tokens_for_local_replication_factor: '3' });
   expect(settings(later)).not.toHaveProperty('initial_token');
   expect(settings()).not.toHaveProperty('allocate_tokens_for_local_replication_factor');
 });
 
-test('a seed without its rows is no seed for the start in which it streams them', () => {
+test('removes a replaced seed from its own seed list', () => {
   const replaced = describeNode(readRingNodeConfig(RING_NODE), { ...MACHINE, joins: 'replace' });
   expect(settings(replaced)).toMatchObject({
     auto_bootstrap: 'true',
@@ -54,7 +54,7 @@ test('a seed without its rows is no seed for the start in which it streams them'
   );
 });
 
-test('a newcomer takes its tokens where others have most, though it is planned as a seed', () => {
+test('uses token allocation for a bootstrapping seed', () => {
   const newcomer = describeNode(readRingNodeConfig(RING_NODE), { ...MACHINE, joins: 'bootstrap' });
   expect(settings(newcomer)).toMatchObject({
     auto_bootstrap: 'true',
@@ -64,12 +64,12 @@ test('a newcomer takes its tokens where others have most, though it is planned a
   expect(textOf(renderSettings(newcomer), 'java-arguments')).not.toContain('replace_address');
 });
 
-test.each(['new', 'rebuild'] as const)('a node that joins as %s has nothing to stream, and joins at once', (joins) => {
+test.each(['new', 'rebuild'] as const)('disables bootstrap in join mode %s', (joins) => {
   const node = describeNode(readRingNodeConfig(RING_NODE), { ...MACHINE, joins });
   expect(settings(node)).toEqual(settings());
 });
 
-test('seeds that start at the same moment have tokens of their own, evenly spaced in each data centre', () => {
+test('gives seeds distinct tokens, evenly spaced in each data center', () => {
   const seeds = Array.from({ length: 9 }, (_, place) => seedTokens(place, 3).map(BigInt));
   expect(new Set(seeds.flat()).size).toBe(9 * 16);
   for (const dataCentre of [seeds.slice(0, 3), seeds.slice(3, 6), seeds.slice(6)]) {
@@ -81,7 +81,7 @@ test('seeds that start at the same moment have tokens of their own, evenly space
   }
 });
 
-test('nothing is spoken in the clear, and nodes prove themselves to each other', () => {
+test('requires TLS everywhere, and mutual TLS between nodes', () => {
   expect(settings()).toMatchObject({
     'server_encryption_options.internode_encryption': 'all',
     'server_encryption_options.optional': 'false',
@@ -98,7 +98,7 @@ test('nothing is spoken in the clear, and nodes prove themselves to each other',
   });
 });
 
-test('requests end before the 2,000 ms of a client’s driver, in the queue as well', () => {
+test("sets request and queue timeouts below the driver's 2,000 ms", () => {
   expect(settings()).toMatchObject({
     read_request_timeout: '1500ms',
     range_request_timeout: '1500ms',
@@ -110,7 +110,7 @@ test('requests end before the 2,000 ms of a client’s driver, in the queue as w
   });
 });
 
-test('what was promised is on disk before it is said, and what was dropped by mistake is kept', () => {
+test('syncs the commit log before acknowledging, and snapshots dropped tables', () => {
   expect(settings()).toMatchObject({
     commitlog_sync: 'batch',
     auto_snapshot: 'true',
@@ -123,7 +123,7 @@ test('what was promised is on disk before it is said, and what was dropped by mi
   });
 });
 
-test('a server’s node repairs its part of the ring three times before deletions are forgotten, alone', () => {
+test('schedules three repairs per tombstone grace period, one node at a time', () => {
   const full = 'auto_repair.repair_type_overrides.full';
   expect(settings()).toMatchObject({
     'auto_repair.enabled': 'true',
@@ -136,7 +136,7 @@ test('a server’s node repairs its part of the ring three times before deletion
     expect(textOf(renderSettings(node), 'java-arguments').split('\n')).toContain('-Dcassandra.autorepair.enable=true');
 });
 
-test('no text of a request is logged, and a clock hours ahead writes nothing', () => {
+test('logs no queries, and rejects timestamps that are hours ahead', () => {
   expect(settings()).toMatchObject({
     slow_query_log_timeout: '0ms',
     user_timestamps_enabled: 'true',
@@ -154,7 +154,7 @@ test('no text of a request is logged, and a clock hours ahead writes nothing', (
   expect(logging).toContain(`<fileNamePattern>\${LOGS_DIRECTORY}/%d{yyyyMMdd, UTC}-%i.log<`);
 });
 
-test('no resolver is asked for names: a node knows itself and the loopback, and others by their addresses', () => {
+test('uses a hosts file instead of DNS', () => {
   const files = renderSettings(SERVER);
   expect(textOf(files, 'hosts')).toBe(`127.0.0.1 localhost\n${SERVER.address} ${SERVER.name}\n`);
   expect(textOf(files, 'java-arguments').split('\n')).toContain(
@@ -162,7 +162,7 @@ test('no resolver is asked for names: a node knows itself and the loopback, and 
   );
 });
 
-test('a server’s Java has half of the memory, in steps, and is asked at the loopback address alone', () => {
+test('gives the JVM half the memory, and binds management to the loopback address', () => {
   const lines = textOf(renderSettings(SERVER), 'java-arguments').split('\n');
   expect(lines.slice(0, 4)).toEqual(['-Xms7680M', '-Xmx7680M', '-XX:MaxDirectMemorySize=3840M', '-XX:+UseG1GC']);
   expect(lines).toContain('-javaagent:/opt/cassandra/lib/jamm-0.4.0.jar');
@@ -181,17 +181,17 @@ test.each([
   [8000, 3840],
   [16_384, 8192],
   [65_536, 8192],
-])('a machine of %d MiB gives a heap of %d MiB', (memoryMiB, heapMiB) => {
+])('an instance with %d MiB gets a %d MiB heap', (memoryMiB, heapMiB) => {
   expect(describeNode(readRingNodeConfig(RING_NODE), { memoryMiB, processors: 2 }).sizing.heapMiB).toBe(heapMiB);
 });
 
-test('a machine that is too small is refused', () => {
+test('rejects an instance with too little memory', () => {
   expect(() => describeNode(readRingNodeConfig(RING_NODE), { memoryMiB: 1900, processors: 1 })).toThrow(
-    'a ring node needs a machine of at least 2048 MiB of memory, got 1900',
+    'a Cassandra node needs at least 2048 MiB of memory, got 1900',
   );
 });
 
-test('a small node starts quickly with the token that it is given, misses others soon, and keeps no snapshots', () => {
+test('gives a test node a quick start, a fixed token, fast failure detection and no snapshots', () => {
   expect(settings(SMALL_NODE)).toMatchObject({
     num_tokens: '1',
     initial_token: '"-9223372036854775808"',
@@ -207,7 +207,7 @@ test('a small node starts quickly with the token that it is given, misses others
   expect(lines).toContain('-XX:TieredStopAtLevel=1');
 });
 
-test('a folder with a space stays one argument, and logs are bounded in size and count', () => {
+test('quotes paths with spaces, and limits log size and count', () => {
   const files = renderSettings(SMALL_NODE);
   expect(textOf(files, 'java-arguments').split('\n')).toContain('"--class-path=/tmp/ring 1/conf:/tmp/lib/*"');
   expect(textOf(files, 'java-arguments')).toContain('-Dcassandra.config=file:///tmp/ring%201/conf/cassandra.yaml\n');
@@ -217,7 +217,7 @@ test('a folder with a space stays one argument, and logs are bounded in size and
   expect(logging).toContain('<totalSizeCap>1GB</totalSizeCap>');
 });
 
-test('certificates and keys stand in files of their own, told to be secret', async () => {
+test('puts certificates and keys in separate files marked as secret', async () => {
   const secret = await nodeSecret(RING_NODE.RING_NODE_ADDRESS, NOW);
   const files = renderNode(SERVER, secret, { now: NOW });
   expect(files.map(({ name, secret: isSecret }) => [name, isSecret])).toEqual([
@@ -236,7 +236,7 @@ test('certificates and keys stand in files of their own, told to be secret', asy
   expect(textOf(files, 'clients-authorities.pem').trim()).toBe(secret.clientsAuthorityPem.trim());
 });
 
-test('every fault of a secret is told at once, and nothing that is in it', async () => {
+test('reports all errors in a secret without revealing its contents', async () => {
   const other = await nodeSecret('10.20.41.99', NOW);
   const own = await nodeSecret(RING_NODE.RING_NODE_ADDRESS, NOW);
   const mixed = {
@@ -247,32 +247,32 @@ test('every fault of a secret is told at once, and nothing that is in it', async
   const render = () => renderNode(SERVER, mixed, { now: NOW });
   expect(render).toThrow(
     [
-      'the secret of ring-1 is of no use: internode: its key is not that of its certificate',
-      'clients: its certificate is not signed by its authority',
+      'the secret of ring-1 is invalid: internode: the key does not match the certificate',
+      'clients: the certificate is not signed by the CA',
       'clients: its certificate is for IP Address:10.20.41.99, DNS:ring-1.test.internal, DNS:ring.test.internal, not for 10.20.40.20',
     ].join('; '),
   );
 });
 
-test('a certificate that has ended is refused', async () => {
+test('rejects an expired certificate', async () => {
   const secret = await nodeSecret(RING_NODE.RING_NODE_ADDRESS, NOW);
   const later = Date.parse('2029-01-01T00:00:00Z');
   expect(() => renderNode(SERVER, secret, { now: later })).toThrow(
-    'internode: its certificate holds from Sep 30 23:00:00 2026 GMT to Sep 30 00:00:00 2028 GMT, not now',
+    'internode: the certificate is only valid from Sep 30 23:00:00 2026 GMT to Sep 30 00:00:00 2028 GMT',
   );
 });
 
-test('while authorities change, a certificate of any of them is good', async () => {
+test('accepts a certificate from either CA during a rotation', async () => {
   const secret = await nodeSecret(RING_NODE.RING_NODE_ADDRESS, NOW);
   const next = await nodeSecret(RING_NODE.RING_NODE_ADDRESS, NOW);
   const both = { ...secret, nodesAuthorityPem: `${next.nodesAuthorityPem}\n${secret.nodesAuthorityPem}` };
   expect(textOf(renderNode(SERVER, both, { now: NOW }), 'internode-authorities.pem').match(/BEGIN/g)).toHaveLength(2);
 });
 
-test('before a node joins or leaves, decisions are repaired for claims, and not for each table of picl', () =>
+test('skips the Paxos repair on topology changes for picl, but not for claims', () =>
   expect(textOf(renderSettings(SERVER), 'java-arguments').match(/skip_paxos.*/g)).toEqual([
     'skip_paxos_repair_on_topology_change_keyspaces=picl',
   ]));
 
-test('the repair of an open decision outlasts those of all other ranges', () =>
+test('raises the Paxos repair timeout to allow for queued repairs', () =>
   expect(textOf(renderSettings(SERVER), 'java-arguments')).toContain('paxos_repair_retry_timeout_millis=280000'));

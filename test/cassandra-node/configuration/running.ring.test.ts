@@ -1,4 +1,4 @@
-/** Ring nodes that were configured by the renderer keep strangers out, and take live what can be taken live. */
+/** Tests access control and runtime reconfiguration on real Cassandra nodes that use the rendered configuration. */
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -21,12 +21,12 @@ import type { Ring } from '../../../tools/prove/ring/ring.ts';
 import { RING_WAIT_MS_MAX, useRing } from '../../../tools/prove/ring/use-ring.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
 
-/** A machine that runs a ring is busy. */
+/** Allows for a host that is busy running a cluster. */
 const ANSWER_MS_MAX = 60_000;
-/** After a handshake that TLS 1.3 calls done, the other side may still refuse the certificate. */
+/** In TLS 1.3, the server can reject a client certificate after the client's handshake has completed. */
 const SETTLED_MS = 300;
 
-describeRing('a ring node', () => {
+describeRing('a Cassandra node', () => {
   let ring: Ring;
   let node: RingNode;
   let management: ManagementClient;
@@ -79,7 +79,7 @@ describeRing('a ring node', () => {
   }
 
   test(
-    'lets in who trusts the authority of clients and knows a role’s password',
+    'accepts a client with the right CA and password',
     async () => {
       expect(await refusal(await cqlClient())).toBe('let in');
     },
@@ -97,7 +97,7 @@ describeRing('a ring node', () => {
   );
 
   test(
-    'is refused by a client that trusts another authority',
+    'is rejected by a client that trusts a different CA',
     async () => {
       const ca = [await configuration('internode-authorities.pem')];
       const client = await cqlClient({ sslOptions: { ca, rejectUnauthorized: true } });
@@ -117,7 +117,7 @@ describeRing('a ring node', () => {
     ANSWER_MS_MAX,
   );
 
-  /** What becomes of a caller at the port where nodes meet. */
+  /** Connects to the internode port and returns the outcome. */
   async function internode(certified: string | undefined): Promise<'let in' | 'refused'> {
     const identity = certified === undefined ? {} : { cert: certified, key: certified };
     const socket = connect({
@@ -137,7 +137,7 @@ describeRing('a ring node', () => {
   }
 
   test(
-    'does nothing that a page in a browser asks for: its origin is another, or it tells none',
+    'rejects Jolokia requests with a wrong or missing origin',
     async () => {
       const ask = async (headers: Record<string, string>) => {
         const answer = await fetch(new URL('/jolokia/read/java.lang:type=Runtime/Uptime', node.managementUrl), {
@@ -154,7 +154,7 @@ describeRing('a ring node', () => {
   );
 
   test(
-    'refuses a caller from among nodes without a certificate, and with one of clients',
+    'rejects internode connections without a certificate, or with a client-facing one',
     async () => {
       expect(await internode(undefined)).toBe('refused');
       expect(await internode(await configuration('clients.pem'))).toBe('refused');
@@ -163,7 +163,7 @@ describeRing('a ring node', () => {
   );
 
   test(
-    'refuses a node’s own certificate from an address that it does not name',
+    'rejects a node certificate that does not match the source address',
     async () => {
       expect(await internode(await configuration('internode.pem'))).toBe('refused');
     },
@@ -171,7 +171,7 @@ describeRing('a ring node', () => {
   );
 
   test(
-    'refuses a write that is dated two hours ahead, and takes one ten minutes ahead',
+    'rejects a write timestamp two hours ahead, and accepts one ten minutes ahead',
     async () => {
       const client = await cqlClient();
       const uid = `configuration-${process.pid}-${Date.now()}`;
@@ -192,7 +192,7 @@ describeRing('a ring node', () => {
   );
 
   test(
-    'runs with what its file says, and is brought back to it while it runs',
+    'runs with the rendered settings, and can be corrected at runtime',
     async () => {
       const yaml = await configuration('cassandra.yaml');
       expect(await runningDifferences(management, yaml)).toEqual([]);
@@ -212,7 +212,7 @@ describeRing('a ring node', () => {
   );
 
   test(
-    'reads its certificates anew while it runs, and serves on',
+    'keeps serving after reloading its certificates',
     async () => {
       await reloadCertificates(management);
       expect(await refusal(await cqlClient())).toBe('let in');
@@ -220,7 +220,7 @@ describeRing('a ring node', () => {
     ANSWER_MS_MAX,
   );
 
-  test('logs one line an event, and nothing of a request', async () => {
+  test('logs one line per event, without request data', async () => {
     const lines = (await readFile(join(ring.folderOf(node), 'log'), 'utf8')).split('\n');
     const events = lines.filter((line) => /^\d{4}-\d\d-\d\dT[\d:.]+Z (INFO|WARN|ERROR) \[/.test(line));
     expect(events.length).toBeGreaterThan(50);

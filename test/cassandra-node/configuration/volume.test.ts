@@ -1,4 +1,4 @@
-/** A ring node starts on its own volume alone, mounted, and only while what was deleted meanwhile is still remembered. */
+/** Tests the volume checks at startup and the `admit` command. */
 
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -39,36 +39,36 @@ async function hasRows(): Promise<void> {
   await mkdir(join(folder, 'own/data/system'), { recursive: true });
 }
 
-/** As `cluster init` does with a node of a new ring. */
+/** Admits the node as `cluster init` does in a new cluster. */
 async function beginNew(): Promise<void> {
   await admit('new');
   await takeVolume(node(), START);
 }
 
-/** @returns what the command answers, and whether it has Cassandra start at once. */
+/** @returns the admission state, and whether Cassandra was started. */
 async function admit(mode: JoinMode) {
   let starts = 0;
   const state = await admitNode(node(), { mode, startCassandra: async () => (starts += 1) });
   return { state, starts };
 }
 
-test('an empty volume is refused, and gets no name, until somebody says how its node joins', async () => {
+test('rejects an empty volume and writes no identity until a join mode is set', async () => {
   await expect(takeVolume(node(), START)).rejects.toMatchObject({
     code: 'NO_ROWS',
-    message: expect.stringMatching(/ring-1 would answer for them all the same: .*cluster init.*ring replace.*ring add/),
+    message: expect.stringMatching(/ring-1 would serve reads without data: .*cluster init.*ring replace.*ring add/),
   });
   expect(await readdir(join(folder, 'own'))).toEqual([]);
   expect(await admit('replace')).toEqual({ state: 'admitted', starts: 1 });
   expect(await takeVolume(node(), START)).toBe(0);
 });
 
-test('a node that has its name and never got a row is refused as well', async () => {
+test('rejects a volume with an identity but no data', async () => {
   await beginNew();
   await forgetJoinMode(join(folder, 'own'));
   await expect(takeVolume(node(), START)).rejects.toMatchObject({ code: 'NO_ROWS' });
 });
 
-test('how a node joins may be said twice, and said otherwise until it has begun', async () => {
+test('allows the join mode to be repeated, or changed until streaming starts', async () => {
   await admit('new');
   expect(await admit('new')).toEqual({ state: 'joining', starts: 0 });
   expect(await admit('replace')).toEqual({ state: 'admitted', starts: 1 });
@@ -76,13 +76,13 @@ test('how a node joins may be said twice, and said otherwise until it has begun'
   expect(await admit('new')).toEqual({ state: 'joining', starts: 0 });
 });
 
-test('a node with its rows needs nobody’s word, and takes none', async () => {
+test('ignores admission of a node that has data', async () => {
   await hasRows();
   expect(await admit('replace')).toEqual({ state: 'has-rows', starts: 0 });
   expect(await readdir(join(folder, 'own'))).toEqual(['data']);
 });
 
-test('an empty volume becomes the node’s, under its name, from now on', async () => {
+test("writes the node's identity to an admitted empty volume", async () => {
   await admit('new');
   expect(await takeVolume(node(), START)).toBe(0);
   expect((await readdir(join(folder, 'own'))).sort()).toEqual(['join-mode', 'last-seen', 'ring-node.json']);
@@ -95,7 +95,7 @@ test('an empty volume becomes the node’s, under its name, from now on', async 
   expect(await readFile(join(folder, 'own/last-seen'), 'utf8')).toBe('2026-10-20T12:00:00.000Z\n');
 });
 
-test('a node that comes back in time says for how long it was away, and is not called well by that', async () => {
+test('returns the downtime without updating the last-seen time', async () => {
   await beginNew();
   await hasRows();
   await markSeen(join(folder, 'own'), NOW + DAY_MS);
@@ -103,17 +103,17 @@ test('a node that comes back in time says for how long it was away, and is not c
   expect(await readFile(join(folder, 'own/last-seen'), 'utf8')).toBe('2026-10-21T12:00:00.000Z\n');
 });
 
-test('a node that was away for more than nine days is refused with its remedy', async () => {
+test('rejects a node that was down for more than nine days, with instructions', async () => {
   await beginNew();
   await expect(takeVolume(node(), { ...START, now: NOW + 9 * DAY_MS + 1 })).rejects.toMatchObject({
     code: 'AWAY_TOO_LONG',
     message: expect.stringMatching(
-      /^ring-1 was last well at 2026-10-20T12:00:00.000Z, more than 9 days ago: .*run `cassandra-node configuration render --though-away`$/,
+      /^ring-1 was last up at 2026-10-20T12:00:00.000Z, more than 9 days ago, .*run `cassandra-node configuration render --though-away`$/,
     ),
   });
 });
 
-test('an operator may let it in, once', async () => {
+test('lets the operator override the downtime check once', async () => {
   await beginNew();
   const late = { ...START, now: NOW + 30 * DAY_MS };
   expect(await takeVolume(node(), { ...late, thoughAway: true })).toBe(30 * DAY_MS);
@@ -125,14 +125,14 @@ test.each([
   ['RING_NODE_CLUSTER', 'picl-idp-loadtest', 'cluster picl-idp-test, allowed: picl-idp-loadtest'],
   ['RING_NODE_DATA_CENTRE', 'us-west-2', 'dataCentre us-east-1, allowed: us-west-2'],
   ['RING_NODE_RACK', 'use1-az3', 'rack use1-az1, allowed: use1-az3'],
-])('with another %s the volume is refused, whoever asks', async (name, value, told) => {
+])('rejects a volume with a different %s, despite overrides', async (name, value, told) => {
   await beginNew();
   await expect(
     takeVolume(node({ [name]: value }), { ...START, claimVolume: true, thoughAway: true }),
   ).rejects.toMatchObject({ code: 'OTHER_NODE', message: expect.stringContaining(told) });
 });
 
-test('rows without a name are refused until an operator says whose they are', async () => {
+test('requires --claim-volume for data without an identity file', async () => {
   await hasRows();
   await expect(takeVolume(node(), START)).rejects.toMatchObject({ code: 'UNKNOWN_DATA' });
   expect(await readdir(join(folder, 'own'))).toEqual(['data']);
@@ -142,9 +142,9 @@ test('rows without a name are refused until an operator says whose they are', as
 });
 
 test.each([
-  ['were away for too long', NOW - 10 * DAY_MS, 'AWAY_TOO_LONG'],
-  ['say nothing of when they were last served', undefined, 'UNREADABLE'],
-])('whose rows they are does not let in rows that %s', async (_what, seenAt, code) => {
+  ['is too old', NOW - 10 * DAY_MS, 'AWAY_TOO_LONG'],
+  ['has no last-seen time', undefined, 'UNREADABLE'],
+])('--claim-volume does not admit data that %s', async (_what, seenAt, code) => {
   await hasRows();
   if (seenAt !== undefined) await markSeen(join(folder, 'own'), seenAt);
   await expect(takeVolume(node(), { ...START, claimVolume: true })).rejects.toMatchObject({ code });
@@ -154,8 +154,8 @@ test.each([
   );
 });
 
-test('a new volume has no name before it has the time, without which it would be refused', async () => {
-  // A folder in the place of the file: writing it fails, as when the machine ends there.
+test('writes the last-seen time before the identity file', async () => {
+  // A directory at the file's path makes the write fail, which simulates a crash.
   await admit('new');
   await mkdir(join(folder, 'own/last-seen'), { recursive: true });
   await expect(takeVolume(node(), START)).rejects.toThrow();
@@ -166,32 +166,29 @@ test.each([
   ['ring-node.json', '{"name":'],
   ['ring-node.json', '{"name":"ring-1"}'],
   ['last-seen', 'yesterday'],
-])('%s that holds %j is refused', async (file, text) => {
+])('rejects %s containing %j', async (file, text) => {
   await beginNew();
   await writeFile(join(folder, 'own', file), text);
   await expect(takeVolume(node(), START)).rejects.toMatchObject({ code: 'UNREADABLE' });
 });
 
-test('a volume that was never seen well is refused', async () => {
+test('rejects a volume without a last-seen time', async () => {
   await beginNew();
   await rm(join(folder, 'own/last-seen'));
   await expect(takeVolume(node(), START)).rejects.toMatchObject({ code: 'UNREADABLE' });
 });
 
-test.each([false, true])(
-  'a machine whose clock is far behind is refused, with --though-away: %s',
-  async (thoughAway) => {
-    await beginNew();
-    const behind = { ...START, now: NOW - 3_600_001, thoughAway };
-    await expect(takeVolume(node(), behind)).rejects.toMatchObject({ code: 'CLOCK_BEHIND' });
-    expect(await readFile(join(folder, 'own/last-seen'), 'utf8')).toBe('2026-10-20T12:00:00.000Z\n');
-  },
-);
+test.each([false, true])('rejects a clock that is far behind (--though-away: %s)', async (thoughAway) => {
+  await beginNew();
+  const behind = { ...START, now: NOW - 3_600_001, thoughAway };
+  await expect(takeVolume(node(), behind)).rejects.toMatchObject({ code: 'CLOCK_BEHIND' });
+  expect(await readFile(join(folder, 'own/last-seen'), 'utf8')).toBe('2026-10-20T12:00:00.000Z\n');
+});
 
 test.each([
   ['a plain folder', ''],
   ['nothing', 'absent'],
-])('%s is refused where a mounted volume must be', async (_what, name) => {
+])('rejects %s if a mounted volume is required', async (_what, name) => {
   const config = node({ RING_NODE_VOLUME: 'mounted', RING_NODE_DATA_FOLDER: join(folder, name) });
   await expect(takeVolume(config, START)).rejects.toMatchObject({ code: 'NOT_MOUNTED' });
   expect(await readdir(folder)).toEqual([]);
@@ -200,23 +197,26 @@ test.each([
 test.each([
   ['restore-node', ['role_permissions-1', 'roles-1'], undefined],
   ['restore-ring', ['roles-1'], 'restore-ring'],
-] as const)('a volume of a backup starts only as %s, and a copy of it waits again', async (mode, tables, asMember) => {
-  const own = join(folder, 'own');
-  const start = () => takeVolume(node(), { ...START, now: Date.now() });
-  await beginNew();
-  for (const table of ['role_permissions-1', 'roles-1'])
-    await mkdir(join(own, 'data/system_auth', table), { recursive: true });
-  await writeOrigin(own, { volumeId: 'vol-2', snapshotId: 'snap-1' });
-  await expect(takeVolume(node(), { ...START, thoughAway: true })).rejects.toMatchObject({ code: 'RESTORED' });
-  expect(await admit('new')).toEqual({ state: 'restored', starts: 0 });
-  expect(await admit(mode)).toEqual({ state: 'admitted', starts: 1 });
-  await start();
-  expect(await readdir(join(own, 'data/system_auth'))).toEqual(tables);
-  await noteMember(own);
-  expect(await readJoinMode(own)).toBe(asMember);
-  await writeOrigin(own, { volumeId: 'vol-3', snapshotId: 'snap-2' });
-  await expect(start()).rejects.toMatchObject({ code: 'RESTORED' });
-});
+] as const)(
+  'a restored volume starts only after admission as %s, and a copy needs a new admission',
+  async (mode, tables, asMember) => {
+    const own = join(folder, 'own');
+    const start = () => takeVolume(node(), { ...START, now: Date.now() });
+    await beginNew();
+    for (const table of ['role_permissions-1', 'roles-1'])
+      await mkdir(join(own, 'data/system_auth', table), { recursive: true });
+    await writeOrigin(own, { volumeId: 'vol-2', snapshotId: 'snap-1' });
+    await expect(takeVolume(node(), { ...START, thoughAway: true })).rejects.toMatchObject({ code: 'RESTORED' });
+    expect(await admit('new')).toEqual({ state: 'restored', starts: 0 });
+    expect(await admit(mode)).toEqual({ state: 'admitted', starts: 1 });
+    await start();
+    expect(await readdir(join(own, 'data/system_auth'))).toEqual(tables);
+    await noteMember(own);
+    expect(await readJoinMode(own)).toBe(asMember);
+    await writeOrigin(own, { volumeId: 'vol-3', snapshotId: 'snap-2' });
+    await expect(start()).rejects.toMatchObject({ code: 'RESTORED' });
+  },
+);
 
-test('an empty volume does not pass for a restored one', async () =>
+test('does not admit an empty volume in a restore mode', async () =>
   expect(await admit('restore-ring')).toEqual({ state: 'empty', starts: 0 }));

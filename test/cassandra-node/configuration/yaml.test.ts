@@ -1,4 +1,4 @@
-/** What is written can be read by people and by YAML, and is read back setting by setting. */
+/** Tests the YAML writer and the settings parser. */
 
 import { expect, test } from '@jest/globals';
 import { writeYaml, yamlSettings } from '../../../app/cassandra-node/configuration/yaml.ts';
@@ -19,7 +19,7 @@ const SECTION = {
   },
 };
 
-test('values that could mean something else are quoted, all others are plain', () => {
+test('quotes only ambiguous values', () => {
   expect(writeYaml(['First.', 'Second.'], [SECTION])).toBe(`# First.
 # Second.
 
@@ -43,11 +43,11 @@ seeds:
 `);
 });
 
-test.each(['true', 'No', 'null', '1e3', '0x10', '007', '', '#', 'a: b', '-1'])('%j is a text, and quoted', (value) => {
+test.each(['true', 'No', 'null', '1e3', '0x10', '007', '', '#', 'a: b', '-1'])('quotes the string %j', (value) => {
   expect(writeYaml([], [{ comment: 'A part.', settings: { value } }])).toContain(`value: ${JSON.stringify(value)}\n`);
 });
 
-test('each setting is read back by its whole name', () => {
+test('reads each setting by its dotted path', () => {
   const settings = yamlSettings(writeYaml([], [SECTION]));
   expect(Object.fromEntries(settings)).toEqual({
     name: 'picl-idp',
@@ -65,7 +65,7 @@ test('each setting is read back by its whole name', () => {
   });
 });
 
-test('what somebody wrote by hand counts to the setting before it', () => {
+test('appends unrecognized lines to the previous setting', () => {
   const settings = yamlSettings('folders:\n  - /data/a\n  - /data/b\n# threads: 1\nthreads: 2 # more\n');
   expect(Object.fromEntries(settings)).toEqual({ folders: '- /data/a - /data/b', threads: '2 # more' });
 });

@@ -1,4 +1,4 @@
-/** A ring node knows when its certificates end, before they do. */
+/** Tests reading certificate expiry from a node's PEM files. */
 
 import { X509Certificate } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -19,7 +19,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(folder, { recursive: true }));
 
-test('the certificate that ends first counts, in the files that Cassandra reads', async () => {
+test('reports the certificate that expires first', async () => {
   const [older, newer] = await Promise.all([NOW - 700 * DAY_MS, NOW].map((at) => nodeSecret(SMALL_NODE.address, at)));
   if (older === undefined || newer === undefined) throw new TypeError('there are two secrets');
   const { clients, clientsAuthorityPem } = older;
@@ -34,7 +34,7 @@ test('the certificate that ends first counts, in the files that Cassandra reads'
   ]);
 });
 
-test('a file without a certificate is named, and not quoted', async () => {
+test('names a file without a certificate, but does not quote its contents', async () => {
   for (const name of Object.values(PEM_FILES)) await writeFile(join(folder, name), 'secret');
   await expect(readUsedCertificates(folder)).rejects.toThrow(/^[a-z-]+\.pem has no certificate$/);
 });

@@ -1,4 +1,4 @@
-/** A node is well when everything is, and each thing that is not is named with what was found. */
+/** Tests each health check and its failure reason. */
 
 import { describe, expect, test } from '@jest/globals';
 import { readRingNodeConfig } from '../../../app/cassandra-node/config.ts';
@@ -35,7 +35,7 @@ function unwell(findings: Partial<Findings>, config = CONFIG) {
     .map(({ check, why }) => `${check}: ${why}`);
 }
 
-test('a node that is well says all that is well', () =>
+test('a healthy node lists every check as passed', () =>
   expect(checksOf(WELL, CONFIG)).toEqual([
     { check: 'the volume is mounted and takes writes', well: true },
     { check: 'the volume has room', well: true },
@@ -48,19 +48,22 @@ test('a node that is well says all that is well', () =>
     { check: 'it takes clients', well: true },
   ]));
 
-describe('a node is not well', () => {
+describe('a node is unhealthy', () => {
   test.each([
-    ['that starts', { OperationMode: 'STARTING' }, 'its operation mode is NORMAL: it is STARTING'],
-    ['that was drained', { OperationMode: 'DRAINED' }, 'its operation mode is NORMAL: it is DRAINED'],
-    ['that has not joined', { Joined: false }, 'it has joined the ring: it has not'],
-    ['that does not gossip', { GossipRunning: false }, 'it gossips: gossip is off'],
-    ['that takes no clients', { NativeTransportRunning: false }, 'it takes clients: native transport is off'],
+    ['while it is starting', { OperationMode: 'STARTING' }, 'its operation mode is NORMAL: it is STARTING'],
+    ['after it was drained', { OperationMode: 'DRAINED' }, 'its operation mode is NORMAL: it is DRAINED'],
+    ['before it has joined', { Joined: false }, 'it has joined the ring: it has not'],
+    ['if gossip is off', { GossipRunning: false }, 'it gossips: gossip is off'],
+    ['if native transport is off', { NativeTransportRunning: false }, 'it takes clients: native transport is off'],
   ])('%s', (_, change, said) => expect(unwell({ cassandra: { value: { ...STATE, ...change } } })).toEqual([said]));
 
-  test('whose Cassandra does not answer, whatever else it may be', () => {
-    const error = new ManagementError('UNREACHABLE', "Cassandra's management does not answer: connect ECONNREFUSED");
+  test('if Cassandra does not respond', () => {
+    const error = new ManagementError(
+      'UNREACHABLE',
+      "Cassandra's JMX endpoint is not responding: connect ECONNREFUSED",
+    );
     expect(unwell({ cassandra: { error } })).toEqual([
-      "Cassandra answers: Cassandra's management does not answer: connect ECONNREFUSED",
+      "Cassandra answers: Cassandra's JMX endpoint is not responding: connect ECONNREFUSED",
       'its operation mode is NORMAL: not known: Cassandra does not answer',
       'it has joined the ring: not known: Cassandra does not answer',
       'it gossips: not known: Cassandra does not answer',
@@ -68,23 +71,23 @@ describe('a node is not well', () => {
     ]);
   });
 
-  test('whose Java runs before Cassandra does, and that may be all there is to it', () => {
+  test('if the MBeans are not registered yet, with a hint that it may be starting', () => {
     const error = new ManagementError('REFUSED', 'Cassandra refused it');
     expect(unwell({ cassandra: { error } })[0]).toBe('Cassandra answers: it may still start: Cassandra refused it');
   });
 
-  test('whose data would go to the machine’s own disk', () =>
+  test('if its data directory is on the root disk', () =>
     expect(unwell({ volume: { value: { ...VOLUME, mounted: false } } })).toEqual([
       "the volume is mounted and takes writes: /var/lib/cassandra is a folder of the machine's own disk",
     ]));
 
-  test('whose volume takes no writes', () =>
+  test('if its volume is read-only', () =>
     expect(unwell({ volume: { error: new Error('EROFS: read-only file system') } })).toEqual([
       'the volume is mounted and takes writes: EROFS: read-only file system',
       'the volume has room: EROFS: read-only file system',
     ]));
 
-  test('above nine tenths of its volume, and not at them', () => {
+  test('above 90% disk usage, but not at 90%', () => {
     expect(unwell({ volume: { value: { ...VOLUME, usedPercent: 90 } } })).toEqual([]);
     expect(unwell({ volume: { value: { ...VOLUME, usedPercent: 91 } } })).toEqual([
       'the volume has room: 91 percent are used, allowed: 90',
@@ -92,19 +95,19 @@ describe('a node is not well', () => {
   });
 
   test.each([
-    ['whose routes are wrong', { value: { problem: 'ens6 has no address' } }, 'ens6 has no address'],
-    ['whose routes cannot be read', { error: new Error('ip failed') }, 'ip failed'],
+    ['if its routes are wrong', { value: { problem: 'ens6 has no address' } }, 'ens6 has no address'],
+    ['if its routes cannot be read', { error: new Error('ip failed') }, 'ip failed'],
   ])('%s', (_, routing, reason) =>
     expect(unwell({ routing })).toEqual([`the node's traffic uses its own network interface: ${reason}`]),
   );
 
-  test('whose configuration somebody changed', () =>
+  test('if its configuration has drifted', () =>
     expect(unwell({ drift: { value: ['cassandra.yaml', 'logback.xml'] } })).toEqual([
       'the configuration is as rendered: changed: cassandra.yaml, logback.xml',
     ]));
 });
 
-test('a node of a single machine needs no volume', () => {
+test('a node in folder mode needs no mounted volume', () => {
   const config = readRingNodeConfig({ ...RING_NODE, RING_NODE_VOLUME: 'folder' });
   expect(unwell({ volume: { value: { ...VOLUME, mounted: false } } }, config)).toEqual([]);
 });

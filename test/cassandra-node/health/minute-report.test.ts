@@ -1,4 +1,4 @@
-/** Each minute a node's figures are told, and its volume is told that it is a member of its ring, as long as it is. */
+/** Tests the periodic metrics log and the last-seen updates. */
 
 import { afterEach, expect, test } from '@jest/globals';
 import type { Figures } from '../../../app/cassandra-node/health/figures.ts';
@@ -52,21 +52,21 @@ function telling(healths: readonly Health[]) {
   return { said, looked: () => looked, seen: () => seen };
 }
 
-test('a node that is well is seen each time, and said to be well once', async () => {
+test('updates the last-seen time on every report, and logs a healthy state once', async () => {
   const { said, seen } = telling([WELL]);
-  await until('three tellings', () => seen() >= 3);
-  expect(said.slice(0, 4)).toEqual(['figures', 'the node is well', 'figures', 'figures']);
+  await until('three reports', () => seen() >= 3);
+  expect(said.slice(0, 4)).toEqual(['figures', 'the node is healthy', 'figures', 'figures']);
 });
 
-test('a node that is no member is not seen, and what is not well is said when it changes', async () => {
+test('skips the last-seen update for a non-member, and logs health changes', async () => {
   const { said, looked, seen } = telling([WELL, UNWELL, UNWELL, UNWELL]);
-  await until('four tellings', () => looked() >= 4);
+  await until('four reports', () => looked() >= 4);
   end?.();
   expect(seen()).toBe(1);
-  expect(said.slice(0, 5)).toEqual(['figures', 'the node is well', 'figures', 'the node is not well', 'figures']);
+  expect(said.slice(0, 5)).toEqual(['figures', 'the node is healthy', 'figures', 'the node is unhealthy', 'figures']);
 });
 
-test('a telling that fails is said, and is not the last one', async () => {
+test('logs a failed report and continues', async () => {
   const said: unknown[] = [];
   let seen = 0;
   const say = (_fields: unknown, message: string) => said.push(message);
@@ -79,11 +79,11 @@ test('a telling that fails is said, and is not the last one', async () => {
     },
     everyMs: 5,
   });
-  await until('two tellings', () => seen >= 2);
-  expect(said).toEqual(['the node could not be reported on']);
+  await until('two reports', () => seen >= 2);
+  expect(said).toEqual(['the health report failed']);
 });
 
-test('writes that a node misses for good are told in the minute in which they were counted', async () => {
+test('logs dropped hints only in the minute in which they occurred', async () => {
   const counts: Readonly<Record<string, number>>[] = [{}, { '10.20.40.20': 5 }, { '10.20.40.20': 5 }];
   const told: unknown[] = [];
   const figures = async (): Promise<Figures> => ({ ...FIGURES, cassandra: cassandraWith(counts.shift() ?? {}) });
@@ -96,7 +96,7 @@ test('writes that a node misses for good are told in the minute in which they we
     markSeen: async () => undefined,
     everyMs: 5,
   });
-  await until('three tellings', () => told.length >= 3);
+  await until('three reports', () => told.length >= 3);
   expect(told.slice(0, 3)).toEqual([{}, { '10.20.40.20': 5 }, {}]);
 });
 

@@ -1,4 +1,4 @@
-/** What a node knows of its ring is read from Cassandra's own text of gossip, recorded from 5.0.9. */
+/** Tests parsing of gossip state, recorded from Cassandra 5.0.9. */
 
 import { expect, test } from '@jest/globals';
 import { gossip, nodeStates, type OwnState, schemaVersions } from '../../../app/cassandra-node/health/node-view.ts';
@@ -46,21 +46,21 @@ const OWN: OwnState = {
   LocalHostId: '3e399b62-8bad-48ec-838c-3e2aec3da269',
   ReleaseVersion: '5.0.9',
   LiveNodes: ['10.20.40.20', '10.20.41.20', '10.21.40.20', '10.22.40.20'],
-  // Cassandra counts among them who left for good.
+  // Cassandra also lists removed nodes as unreachable.
   UnreachableNodes: ['10.21.41.20', '10.21.42.20'],
   JoiningNodes: ['10.22.40.20'],
   LeavingNodes: ['10.21.40.20'],
   MovingNodes: [],
 };
 
-test('members stand by their data centre, up or down, with what they are about; who left is none', () =>
+test('groups node states by data center, and omits removed nodes', () =>
   expect(nodeStates(OWN, GOSSIPED)).toEqual({
     'us-east-1': { '10.20.40.20': 'UN', '10.20.41.20': 'UN' },
     'us-west-2': { '10.21.40.20': 'UL', '10.21.41.20': 'DN' },
     unknown: { '10.22.40.20': 'UJ' },
   }));
 
-test('live nodes stand by their version of the schema; what nobody gossiped yet is unknown', () =>
+test('groups live nodes by schema version, using "unknown" if none was gossiped', () =>
   expect(schemaVersions(OWN, GOSSIPED)).toEqual({
     [NEW]: ['10.20.40.20', '10.20.41.20'],
     [OLD]: ['10.21.40.20'],

@@ -1,4 +1,4 @@
-/** What a ring node knows of others. The answers were recorded from Jolokia 2.2.9, asked for metrics of Cassandra 5.0.9. */
+/** Tests the per-peer metrics, with responses recorded from Jolokia 2.2.9 and Cassandra 5.0.9. */
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -23,7 +23,7 @@ async function answering(reply: object): Promise<ManagementClient> {
   return client;
 }
 
-test('hints that were not kept are counted by the node that misses the writes', async () => {
+test('counts dropped hints by target node', async () => {
   const management = await answering({
     value: {
       [`${METRICS}:name=Hints_not_stored-/10.0.0.1.7000,type=HintsService`]: { Count: 12 },
@@ -35,7 +35,7 @@ test('hints that were not kept are counted by the node that misses the writes', 
   expect(await readHintsNotKept(management)).toEqual({ '10.0.0.1': 12 });
 });
 
-test('delays of messages are told in milliseconds, by data centre', async () => {
+test('reports message latency in milliseconds, by data center', async () => {
   const management = await answering({
     value: {
       [`${METRICS}:name=us-west-2-Latency,type=Messaging`]: { '99thPercentile': 105_778, '50thPercentile': 51_012 },
@@ -45,12 +45,12 @@ test('delays of messages are told in milliseconds, by data centre', async () => 
   expect(await readMessageDelays(management)).toEqual({ 'us-west-2': { p50: 51.012, p99: 105.778 } });
 });
 
-test('a node that no message has reached knows no delays', async () => {
+test('reports no latency before any message has arrived', async () => {
   const error = `javax.management.InstanceNotFoundException : No MBean with pattern ${METRICS}:type=Messaging,name=*-Latency found for reading attributes`;
   expect(await readMessageDelays(await answering({ error, status: 404 }))).toEqual({});
 });
 
-test('counts are told once: what was there before, what is new, and what began anew with Cassandra', () => {
+test('converts counters to increases, including after a Cassandra restart', () => {
   const growth = createGrowth();
   expect(growth({ '10.0.0.1': 12 })).toEqual({});
   expect(growth({ '10.0.0.1': 15, '10.0.0.2': 4 })).toEqual({ '10.0.0.1': 3, '10.0.0.2': 4 });

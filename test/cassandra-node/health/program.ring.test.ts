@@ -1,4 +1,4 @@
-/** The program beside Cassandra tells how a real ring node is, at its address, on its own network, as it runs on a server. */
+/** Runs the health service against a real Cassandra node, in the node's network namespace. */
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -24,15 +24,15 @@ import { RING_NODE } from '../settings.ts';
 const PROGRAM = ['--disable-warning=ExperimentalWarning', 'app/cassandra-node/main.ts'];
 const STORAGE = 'org.apache.cassandra.db:type=StorageService';
 const TEST_MS_MAX = 240_000;
-/** Nodes take their time to be sure of it: some 20 s. */
+/** The failure detector needs about 20 s to mark a node down. */
 const NOTICED_MS_MAX = 180_000;
 const SECOND_MS = 1000;
-/** Catches a hang only. */
+/** Only guards against a hang. */
 const PROBE_MS_MAX = 60_000;
-/** All tests of this file take less. */
+/** Longer than all tests in this file together. */
 const SEEN_MS_AGO_MAX = 900_000;
 
-describeRing('a ring node', () => {
+describeRing('the health service', () => {
   let ring: Ring;
   let node: RingNode;
   let management: ManagementClient;
@@ -53,7 +53,7 @@ describeRing('a ring node', () => {
     await mkdir(join(folder, 'data'));
     await writeJoinMode(join(folder, 'data'), 'new');
     expect(await run('configuration', 'render')).toMatchObject({ code: 0 });
-    // The ring's node has its rows elsewhere.
+    // The real node keeps its data in another directory.
     await mkdir(join(folder, 'data/data/system'), { recursive: true });
   }, RING_WAIT_MS_MAX);
   afterAll(async () => {
@@ -63,12 +63,12 @@ describeRing('a ring node', () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  /** How a program is started on the node's own network. */
+  /** Builds the command line that runs a program in the node's network namespace. */
   async function onNode(...parameters: readonly string[]): Promise<readonly [string, string[]]> {
     const { nodes } = await ring.status();
     const pid = nodes.find(({ name }) => name === node.name)?.pid;
     if (typeof pid !== 'number') throw new TypeError(`${node.name} does not run`);
-    // Whether this machine has chrony is no matter.
+    // Makes the result independent of whether this host has chrony.
     const onNetwork = [`--net=/proc/${pid}/ns/net`, 'env', 'PATH=/nonexistent', process.execPath];
     return ['nsenter', [...onNetwork, ...PROGRAM, ...parameters]];
   }
@@ -104,7 +104,7 @@ describeRing('a ring node', () => {
     return { status: response.status, body: await response.json() };
   }
 
-  /** What `/health` says is not well, once it says what is expected. */
+  /** Returns the status and the failing checks of `/health`. */
   async function unwell(): Promise<{ status: number; unwell: string[] }> {
     const { status, body } = await ask('/health');
     const { checks } = body as { checks: { check: string; well: boolean; why?: string }[] };
@@ -112,7 +112,7 @@ describeRing('a ring node', () => {
   }
 
   test(
-    'whose configuration was changed by hand is not well until it is changed back',
+    'reports configuration drift until it is reverted',
     async () => {
       const file = join(folder, 'configuration/cassandra.yaml');
       const { length } = await readFile(file);
@@ -123,12 +123,12 @@ describeRing('a ring node', () => {
         unwell: ['the configuration is as rendered: changed: cassandra.yaml'],
       });
       await truncate(file, length);
-      await until('a node that is well', async () => (await unwell()).status === 200);
+      await until('a healthy node', async () => (await unwell()).status === 200);
     },
     TEST_MS_MAX,
   );
 
-  test('that is well says so with all that is', async () =>
+  test('lists all passing checks of a healthy node', async () =>
     expect(await ask('/health')).toEqual({
       status: 200,
       body: {
@@ -148,7 +148,7 @@ describeRing('a ring node', () => {
       },
     }));
 
-  test('has figures of its ring, its volume and its machine', async () => {
+  test('serves cluster, volume and host metrics', async () => {
     const { status, body } = await ask('/figures');
     expect(status).toBe(200);
     expect(body).toEqual({
@@ -193,17 +193,17 @@ describeRing('a ring node', () => {
     );
   }
 
-  test('was seen on its volume when it was well', async () => {
-    await until('a line of figures', () => logged.some(({ msg }) => msg === 'figures'));
+  test('records the last-seen time on the volume', async () => {
+    await until('a metrics line', () => logged.some(({ msg }) => msg === 'figures'));
     const seenAt = Date.parse((await readFile(join(folder, 'data/last-seen'), 'utf8')).trim());
     expect(Math.abs(Date.now() - seenAt)).toBeLessThan(SEEN_MS_AGO_MAX);
   });
 
-  test('answers nothing else', async () =>
+  test('returns 404 for other paths', async () =>
     expect(await ask('/nodes')).toEqual({ status: 404, body: { error: 'there are /health and /figures' } }));
 
   test(
-    'tells its own view once, as JSON',
+    "prints the node's status as JSON",
     async () => {
       const { code, stdout } = await run('status');
       expect(code).toBe(0);
@@ -232,44 +232,44 @@ describeRing('a ring node', () => {
   );
 
   test(
-    'that takes no clients is not well',
+    'reports a node without native transport as unhealthy',
     async () => {
       await management.ask(executes(STORAGE, { operation: 'stopNativeTransport()', parameters: [] }, z.unknown()));
       try {
-        await until('a node that is not well', async () => (await unwell()).status === 503);
+        await until('an unhealthy node', async () => (await unwell()).status === 503);
         expect((await unwell()).unwell).toEqual(['it takes clients: native transport is off']);
       } finally {
         await management.ask(executes(STORAGE, { operation: 'startNativeTransport()', parameters: [] }, z.unknown()));
       }
-      await until('a node that is well', async () => (await unwell()).status === 200);
+      await until('a healthy node', async () => (await unwell()).status === 200);
     },
     TEST_MS_MAX,
   );
 
   test(
-    'that stands still is not well, and says so before a balancer’s patience ends',
+    "reports a paused node as unhealthy within the load balancer's timeout",
     async () => {
       await ring.freeze(node);
       try {
-        await until('a node that is not well', async () => (await unwell()).status === 503);
+        await until('an unhealthy node', async () => (await unwell()).status === 503);
         expect((await unwell()).unwell).toHaveLength(5);
         expect((await ask('/figures')).body).toMatchObject({
           cassandra: null,
           volume: { mounted: false },
-          unknown: { cassandra: expect.stringContaining("Cassandra's management does not answer") },
+          unknown: { cassandra: expect.stringContaining("Cassandra's JMX endpoint is not responding") },
         });
         const { code, stdout, stderr } = await run('status');
         expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
-        expect(stderr).toMatch(/^cassandra-node: Cassandra's management does not answer: /);
+        expect(stderr).toMatch(/^cassandra-node: Cassandra's JMX endpoint is not responding: /);
       } finally {
         await ring.thaw(node);
       }
-      await until('a node that is well', async () => (await unwell()).status === 200);
+      await until('a healthy node', async () => (await unwell()).status === 200);
     },
     TEST_MS_MAX,
   );
 
-  /** As the node's figures have another node. */
+  /** Returns a peer's state from the node's metrics. */
   async function stateOf({ dataCentre, address }: RingNode): Promise<string | undefined> {
     const { body } = await ask('/figures');
     const { cassandra } = body as { cassandra: { nodes: Record<string, Record<string, string>> } | null };
@@ -277,7 +277,7 @@ describeRing('a ring node', () => {
   }
 
   test(
-    'tells of a node that is away without waiting for it',
+    'reports a peer that is down without blocking on it',
     async () => {
       const other = ring.nodes.at(-1);
       if (other === undefined) throw new RangeError('the ring has one node only');
@@ -285,7 +285,7 @@ describeRing('a ring node', () => {
       try {
         const endsAt = Date.now() + NOTICED_MS_MAX;
         while ((await stateOf(other)) !== 'DN') {
-          if (Date.now() > endsAt) throw new Error(`${other.name} stands still, and nobody notices`);
+          if (Date.now() > endsAt) throw new Error(`${other.name} is paused but was not marked down`);
           await sleep(SECOND_MS);
         }
         expect((await unwell()).status).toBe(200);
@@ -297,11 +297,11 @@ describeRing('a ring node', () => {
   );
 
   test(
-    'is told of until the program is asked to end, which it does well',
+    'exits cleanly when it is stopped',
     async () => {
       const child = health;
       if (child === undefined) throw new TypeError('the program does not run');
-      // It is a child of the program that put it on the node's network, which became it.
+      // The namespace wrapper execs the service, so the signal reaches it directly.
       child.kill('SIGTERM');
       expect(await once(child, 'close')).toEqual([0, null]);
       await expect(ask('/health')).rejects.toThrow('fetch failed');
@@ -310,7 +310,7 @@ describeRing('a ring node', () => {
   );
 });
 
-/** Of a node that already runs: only what is beside it is this test's own. */
+/** Settings for the running node. Only the sidecar's resources belong to this test. */
 function settingsOf({ description, nodes }: Ring, node: RingNode, folder: string) {
   return {
     ...RING_NODE,

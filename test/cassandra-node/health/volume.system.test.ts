@@ -1,4 +1,4 @@
-/** A volume that is not there, takes no write or stands still is seen, and stops nobody. */
+/** Tests that a missing, read-only or hung volume is detected without blocking the caller. */
 
 import { execFileSync } from 'node:child_process';
 import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
@@ -9,7 +9,7 @@ import { hintBytes, readVolumeState } from '../../../app/cassandra-node/health/v
 import { oneAtATime } from '../../../app/platform/bounded-calls.ts';
 
 const MEBIBYTE = 1_048_576;
-/** Only root can mount. CI is root, so that nothing is left unproven there. */
+/** Mounting requires root. CI runs as root, so it does not skip these tests. */
 const isRoot = process.getuid?.() === 0 || process.env['CI'] === 'true';
 if (!isRoot) process.stderr.write('NOT PROVEN: only root can mount a volume; run this file of tests as root\n');
 
@@ -32,14 +32,14 @@ afterAll(() => rm(folder, { recursive: true }));
 
   const look = () => readVolumeState(mounted, { mayBeFolder: false });
 
-  test('tells how full it is', async () => {
+  test('reports its usage', async () => {
     await writeFile(join(mounted, 'rows'), Buffer.alloc(2 * MEBIBYTE, 1));
     const state = await look();
     expect(state).toMatchObject({ mounted: true, usedPercent: 26 });
     expect(state.usedBytes + state.freeBytes).toBe(8 * MEBIBYTE);
   });
 
-  test('that became read-only is no volume that takes writes', async () => {
+  test('fails the check when it is read-only', async () => {
     execFileSync('mount', ['-o', 'remount,ro', mounted]);
     try {
       await expect(look()).rejects.toThrow('EROFS');
@@ -48,18 +48,18 @@ afterAll(() => rm(folder, { recursive: true }));
     }
   });
 
-  test('that is full is full to the last percent', async () => {
+  test('reports 100% when it is full', async () => {
     await writeFile(join(mounted, 'rows'), Buffer.alloc(9 * MEBIBYTE, 1)).catch(() => undefined);
     expect(await look()).toMatchObject({ freeBytes: 0, usedPercent: 100 });
   });
 });
 
-test('a plain folder is no volume, and is not written to', async () => {
+test('reports a plain directory as not mounted, and does not write to it', async () => {
   expect(await readVolumeState(folder, { mayBeFolder: false })).toMatchObject({ mounted: false });
   expect(await readdir(folder)).not.toContain('written-by-health');
 });
 
-test('hints are counted in bytes; a node that never kept any has none', async () => {
+test('sums hint file sizes, and returns 0 without a hints directory', async () => {
   const hints = join(folder, 'hints');
   expect(await hintBytes(hints)).toBe(0);
   await mkdir(hints);
@@ -68,25 +68,25 @@ test('hints are counted in bytes; a node that never kept any has none', async ()
   expect(await hintBytes(hints)).toBe(108);
 });
 
-describe('a question that is never answered', () => {
-  test('is asked once, however many wait for it, and each waits only so long', async () => {
+describe('a call that hangs', () => {
+  test('runs once for all callers, and times out for each', async () => {
     let asked = 0;
     const ask = oneAtATime(20, () => {
       asked += 1;
       return new Promise<never>(() => undefined);
     });
-    for (let times = 0; times < 3; times += 1) await expect(ask()).rejects.toThrow('no answer within 20 ms');
+    for (let times = 0; times < 3; times += 1) await expect(ask()).rejects.toThrow('no response within 20 ms');
     expect(asked).toBe(1);
   });
 
-  test('is asked anew once it was answered after all', async () => {
+  test('runs again after it finally completes', async () => {
     const answers = [Promise.withResolvers<number>(), Promise.withResolvers<number>()];
     let asked = 0;
     const ask = oneAtATime(20, () => {
       asked += 1;
       return answers[asked - 1]?.promise ?? Promise.reject(new RangeError('asked too often'));
     });
-    await expect(ask()).rejects.toThrow('no answer');
+    await expect(ask()).rejects.toThrow('no response');
     answers[0]?.resolve(1);
     await answers[0]?.promise;
     answers[1]?.resolve(2);

@@ -1,4 +1,4 @@
-/** A ring node takes the interface that bears its address from EC2, as moto models it, and never what another machine holds. */
+/** Tests attaching a node's network interface, against moto's EC2. */
 
 import {
   AttachNetworkInterfaceCommand,
@@ -30,7 +30,7 @@ afterAll(async () => {
   await moto?.stop();
 });
 
-/** A tag that only the interfaces of one test have. */
+/** Returns a tag that is unique to one test. */
 function newTag(): Tag {
   tests += 1;
   return { key: 'picl-idp:interface', value: `test/ring-${tests}` };
@@ -82,7 +82,7 @@ async function letGo(id: string): Promise<void> {
   await ec2.send(new DetachNetworkInterfaceCommand({ AttachmentId }));
 }
 
-test('an interface with the tag of a node is attached beside the first one, and stays so when asked for again', async () => {
+test('attaches the tagged interface as the second device, idempotently', async () => {
   const tag = newTag();
   const [instanceId, { id, address, macAddress }] = [await runInstance(ec2), await createInterface(tag)];
   expect(await takeBy(instanceId, { tag, address }).taken).toMatchObject({ id, address, macAddress });
@@ -92,76 +92,76 @@ test('an interface with the tag of a node is attached beside the first one, and 
   expect(again.said).toEqual([]);
 });
 
-test('an interface that nobody made is said to be missing', async () => {
+test('reports a missing interface', async () => {
   const tag = newTag();
   await expect(takeBy(await runInstance(ec2), { tag, address: '10.20.40.20' }).taken).rejects.toMatchObject({
     code: 'INTERFACE_NOT_FOUND',
-    message: `one network interface must have the tag picl-idp:interface=${tag.value} in zone us-east-1a, none has`,
+    message: `expected one network interface with the tag picl-idp:interface=${tag.value} in zone us-east-1a, found none`,
   });
 });
 
-test('an interface in another zone is not taken, and is named', async () => {
+test('rejects and names an interface in another zone', async () => {
   const tag = newTag();
   const { id, address } = await createInterface(tag, 'us-east-1b');
   await expect(takeBy(await runInstance(ec2), { tag, address }).taken).rejects.toMatchObject({
     code: 'INTERFACE_NOT_FOUND',
     message:
-      `one network interface must have the tag picl-idp:interface=${tag.value} in zone us-east-1a, none has; ` +
-      `it has ${id} in us-east-1b`,
+      `expected one network interface with the tag picl-idp:interface=${tag.value} in zone us-east-1a, found none; ` +
+      `other zones have ${id} in us-east-1b`,
   });
   expect(await holderOf(id)).toBeUndefined();
 });
 
-test('an interface that is one of two is not taken', async () => {
+test('rejects a tag that matches two interfaces', async () => {
   const tag = newTag();
   const [first, second] = [await createInterface(tag), await createInterface(tag)];
   await expect(takeBy(await runInstance(ec2), { tag, address: first.address }).taken).rejects.toMatchObject({
     code: 'INTERFACE_AMBIGUOUS',
     message:
-      `one network interface must have the tag picl-idp:interface=${tag.value} in zone us-east-1a, ` +
-      `2 have: ${first.id}, ${second.id}`,
+      `expected one network interface with the tag picl-idp:interface=${tag.value} in zone us-east-1a, ` +
+      `found 2: ${first.id}, ${second.id}`,
   });
   expect([await holderOf(first.id), await holderOf(second.id)]).toEqual([undefined, undefined]);
 });
 
-test('an interface with another address than the settings say is not taken', async () => {
+test('rejects an interface with the wrong address', async () => {
   const tag = newTag();
   const { id, address } = await createInterface(tag);
   await expect(takeBy(await runInstance(ec2), { tag, address: '10.20.40.20' }).taken).rejects.toMatchObject({
     code: 'INTERFACE_NOT_OURS',
-    message: `${id} has the address ${address}, the ring node's is 10.20.40.20`,
+    message: `${id} has the address ${address}, expected 10.20.40.20`,
   });
   expect(await holderOf(id)).toBeUndefined();
 });
 
-test('an interface that the machine before still holds is taken once it lets go', async () => {
+test('waits for the previous instance to release the interface', async () => {
   const tag = newTag();
   const [before, after] = [await runInstance(ec2), await runInstance(ec2)];
   const { id, address } = await createInterface(tag);
   await hold(id, before);
   const { taken, said } = takeBy(after, { tag, address });
-  await until('a word of waiting', () => said.length > 0);
+  await until('a log line about waiting', () => said.length > 0);
   expect(said).toEqual([
-    { interfaceId: id, reason: `${before} holds it (attached)`, msg: 'waiting for the network interface' },
+    { interfaceId: id, reason: `in use by ${before} (attached)`, msg: 'waiting for the network interface' },
   ]);
   await letGo(id);
   expect(await taken).toMatchObject({ id });
   expect(await holderOf(id)).toBe(after);
 });
 
-test('an interface that another machine holds for ever is left to it, and the fault names it', async () => {
+test('times out and names the instance that holds the interface', async () => {
   const tag = newTag();
   const [holder, other] = [await runInstance(ec2), await runInstance(ec2)];
   const { id, address } = await createInterface(tag);
   await hold(id, holder);
   await expect(takeBy(other, { tag, address }, { waitMs: 50 }).taken).rejects.toMatchObject({
     code: 'INTERFACE_NOT_ATTACHED',
-    message: `${id} could not be attached in time: ${holder} holds it (attached)`,
+    message: `${id} could not be attached in time: in use by ${holder} (attached)`,
   });
   expect(await holderOf(id)).toBe(holder);
 });
 
-test('of two machines that race for an interface one has it, and the other waits for that one to end', async () => {
+test('when two instances race, one attaches and the other waits for it to terminate', async () => {
   const tag = newTag();
   const machines = [await runInstance(ec2), await runInstance(ec2)];
   const { id, address } = await createInterface(tag);
@@ -181,7 +181,7 @@ test('of two machines that race for an interface one has it, and the other waits
   expect(await holderOf(id)).toBe(ends[1]);
 });
 
-/** Moto attaches whatever it is told to; EC2 refuses whoever comes second, and both of a race come first as far as they have seen. */
+/** Rejects a second attachment as EC2 does. Moto would accept both racing requests. */
 function asEc2AttachesInterfaces(): EC2Client {
   const client = ec2Of(moto);
   let seenFree = 0;

@@ -1,4 +1,4 @@
-/** `cassandra-node identity` as a unit runs it: from a machine that has only its own address to one that speaks as the node. */
+/** Tests `cassandra-node identity` end to end, in a network namespace. */
 
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
@@ -20,11 +20,11 @@ import { createTwoInterfaces, MACHINE_ADDRESS, NODE_ADDRESS, SUBNET, type TwoInt
 
 const BOOT_MS_MAX = 60_000;
 const SETTINGS: Readonly<Record<string, string>> = { ...RING_NODE, RING_NODE_ADDRESS: NODE_ADDRESS };
-/** Only root can make network namespaces. CI is root, so that nothing is left unproven there. */
+/** Network namespaces require root. CI runs as root, so it does not skip these tests. */
 const isRoot = process.getuid?.() === 0 || process.env['CI'] === 'true';
 if (!isRoot) process.stderr.write('NOT PROVEN: only root can route; run this file of tests as root\n');
 
-(isRoot ? describe : describe.skip)('a machine of a ring node', () => {
+(isRoot ? describe : describe.skip)('a Cassandra instance', () => {
   let moto: Moto;
   let ec2: EC2Client;
   let network: TwoInterfaces;
@@ -67,7 +67,7 @@ if (!isRoot) process.stderr.write('NOT PROVEN: only root can route; run this fil
     return { id, macAddress };
   }
 
-  /** @returns what the program of a machine said. */
+  /** @returns the program's log lines. */
   async function boot(instanceId: string) {
     const metadata = await startMetadata({
       'instance-id': instanceId,
@@ -102,7 +102,7 @@ if (!isRoot) process.stderr.write('NOT PROVEN: only root can route; run this fil
   }
 
   test(
-    'takes the interface and speaks to other nodes as the node, at its first boot and at each after',
+    "attaches the interface and uses the node's address for internode traffic, at every boot",
     async () => {
       const instanceId = await runInstance(ec2);
       expect(await network.seenByPeer(7000)).toBe(MACHINE_ADDRESS);

@@ -1,4 +1,4 @@
-/** Runs one step of a node's routing in the namespace in which it is started: ADDRESS SUBNET MAC [STEP]. */
+/** Test program that runs one routing step in the current network namespace. Arguments: ADDRESS SUBNET MAC [STEP]. */
 
 import { readRingNodeConfig } from '../../../app/cassandra-node/config.ts';
 import { createObserver } from '../../../app/cassandra-node/health/observer.ts';

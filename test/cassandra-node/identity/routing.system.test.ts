@@ -1,4 +1,4 @@
-/** What a ring node says leaves by its own interface, and what else its machine says does not: in network namespaces of this test. */
+/** Tests in network namespaces that only Cassandra's traffic uses the node's interface. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { addressInSubnet } from '../../../app/cassandra-node/identity/routing.ts';
@@ -14,25 +14,25 @@ import {
 
 const NAMESPACES_MS_MAX = 60_000;
 const STORAGE_PORT = 7000;
-/** Only root can make network namespaces. CI is root, so that nothing is left unproven there. */
+/** Network namespaces require root. CI runs as root, so it does not skip these tests. */
 const isRoot = process.getuid?.() === 0 || process.env['CI'] === 'true';
 if (!isRoot) process.stderr.write('NOT PROVEN: only root can route; run this file of tests as root\n');
 
-describe('an address in its subnet', () => {
-  test('is reached by the first address after the subnet’s own', () =>
+describe('addressInSubnet', () => {
+  test('uses the network address plus one as the gateway', () =>
     expect(addressInSubnet('10.20.40.148', '10.20.40.128/26')).toEqual({
       address: '10.20.40.148',
       subnet: '10.20.40.128/26',
       gateway: '10.20.40.129',
     }));
 
-  test('is refused in another subnet', () =>
+  test('rejects an address outside the subnet', () =>
     expect(() => addressInSubnet('10.20.40.20', '10.20.40.128/26')).toThrow(
       '10.20.40.20 is not in its subnet 10.20.40.128/26',
     ));
 });
 
-(isRoot ? describe : describe.skip)('a machine with two interfaces in one subnet', () => {
+(isRoot ? describe : describe.skip)('an instance with two interfaces in one subnet', () => {
   let network: TwoInterfaces;
   beforeEach(() => {
     network = createTwoInterfaces(`picl-idp-test-${process.pid}`);
@@ -44,7 +44,7 @@ describe('an address in its subnet', () => {
   const show = (...what: readonly string[]) => network.onMachine('ip', '-4', ...what);
 
   test(
-    'speaks to other ring nodes and to clients as the node, and to all others as itself',
+    "uses the node's address for peers and clients, and its primary address otherwise",
     async () => {
       expect(await network.seenByPeer(STORAGE_PORT)).toBe(MACHINE_ADDRESS);
       expect(await network.seenByPeer(9042, NODE_ADDRESS)).toBe('EADDRNOTAVAIL');
@@ -59,7 +59,7 @@ describe('an address in its subnet', () => {
   );
 
   test(
-    'is told so once, however often it is told',
+    'has no duplicate rules after repeated runs',
     () => {
       route();
       const once = [show('rule'), show('route', 'show', 'table', 'all'), show('address')];
@@ -77,7 +77,7 @@ describe('an address in its subnet', () => {
     [9001, 8500],
     [1500, 1500],
   ])(
-    'with packets of %i bytes sends no larger ones to other regions than AWS carries, %i',
+    'with an interface MTU of %i uses an inter-region MTU of %i',
     (ofLink, ofRoute) => {
       network.onMachine('ip', 'link', 'set', 'dev', 'second', 'mtu', String(ofLink));
       route();
@@ -87,7 +87,7 @@ describe('an address in its subnet', () => {
   );
 
   test(
-    'takes back what another program made of the second interface',
+    "reverts another program's changes to the second interface",
     async () => {
       show('address', 'add', `${NODE_ADDRESS}/26`, 'dev', 'second');
       show('address', 'add', '10.20.40.21/26', 'dev', 'second');
@@ -104,7 +104,7 @@ describe('an address in its subnet', () => {
   );
 
   test(
-    'without the interface says so, and changes nothing',
+    'reports a missing interface and changes nothing',
     () => {
       const before = show('rule');
       show('link', 'delete', 'second');

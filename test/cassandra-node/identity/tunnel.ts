@@ -1,4 +1,4 @@
-/** A way from inside a network namespace to a server outside of it: by a Unix socket, which networks do not part. */
+/** Tunnels from a network namespace to a server outside it, over a Unix socket. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,15 +13,15 @@ net.createServer((one) => {
 }).listen(0, '127.0.0.1', function () { console.log(this.address().port); });`;
 
 interface Tunnel {
-  /** Where the server is, inside. */
+  /** The server's URL inside the namespace. */
   readonly url: string;
   close(): Promise<void>;
 }
 
 /**
- * @param options.within what a program is started with to run inside.
- * @param options.url where the server is, outside.
- * @param options.socket a path of the tunnel's own.
+ * @param options.within the command prefix that enters the namespace.
+ * @param options.url the server's URL outside the namespace.
+ * @param options.socket an unused path for the Unix socket.
  */
 export async function openTunnel({
   within: [command = '', ...parameters],

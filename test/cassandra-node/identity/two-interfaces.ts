@@ -1,4 +1,4 @@
-/** A machine with two interfaces in one subnet and the subnet's router, each a network namespace, as far as AWS would let packets through. */
+/** Simulates an instance with two interfaces in one subnet, and the VPC router, using network namespaces. */
 
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,26 +7,26 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
-/** Outside of every network of ours, and seen by nobody outside of the namespaces. */
+/** This subnet exists only inside the namespaces. */
 export const SUBNET = '10.20.40.0/26';
 const GATEWAY = '10.20.40.1';
-/** What the machine was given, and what the node has for life. */
+/** The instance's primary address and the node's persistent address. */
 export const MACHINE_ADDRESS = '10.20.40.37';
 export const NODE_ADDRESS = '10.20.40.20';
 export const NODE_MAC = '02:8f:12:5a:00:01';
-/** Another ring node, in another region. */
+/** A Cassandra node in another region. */
 export const PEER_ADDRESS = '10.21.40.20';
 
 export interface TwoInterfaces {
-  /** What a program is started with to run where the machine's interfaces are. */
+  /** The command prefix that enters the instance's namespace. */
   readonly within: readonly string[];
-  /** What such programs see as /run, so that they leave this host's alone. */
+  /** Mounted as /run in the namespace, so that the host's /run is untouched. */
   readonly runFolder: string;
-  /** Runs a program to its end where the machine's interfaces are. @returns what it printed. */
+  /** Runs a program in the instance's namespace. @returns its output. */
   onMachine(...program: readonly string[]): string;
-  /** The address that the peer sees when somebody on the machine connects to a port of it, or what kept them apart. */
+  /** Connects from the instance to the peer. Returns the source address that the peer sees, or the error. */
   seenByPeer(port: number, from?: string): Promise<string>;
-  /** What a program on the machine that listens at an address sees of the peer who connects, or what kept them apart. */
+  /** Connects from the peer to the instance. Returns the source address that the instance sees, or the error. */
   seenByMachine(address: string): Promise<string>;
   remove(): void;
 }
@@ -38,7 +38,9 @@ const CONNECT = `require('node:net').connect({ port: +process.argv[1], host: pro
   .on('error', (error) => console.log(error.code))
   .on('data', (data) => console.log(String(data)))`;
 
-/** The router drops what comes over a link with another link's address: AWS does, as source/destination check. For root alone. */
+/**
+ * The router drops packets with another link's source address, like the AWS source/destination check. Requires root.
+ */
 export function createTwoInterfaces(name: string): TwoInterfaces {
   const machine = `${name}-machine`;
   const router = `${name}-router`;
@@ -61,7 +63,7 @@ export function createTwoInterfaces(name: string): TwoInterfaces {
     ip('-netns', router, 'route', 'add', address, 'dev', link);
   }
   ip('-netns', router, 'address', 'add', `${PEER_ADDRESS}/32`, 'dev', 'lo');
-  // As the system of a machine has its first interface before our programs run.
+  // Configure the primary interface as the operating system would at boot.
   ip('-netns', machine, 'address', 'add', `${MACHINE_ADDRESS}/26`, 'dev', 'first');
   ip('-netns', machine, 'link', 'set', 'first', 'up');
   ip('-netns', machine, 'route', 'add', 'default', 'via', GATEWAY, 'dev', 'first');

@@ -1,4 +1,7 @@
-/** What Jolokia answers is read by its shape and within bounds. The answers were recorded from Jolokia 2.2.9 in Cassandra 5.0.9; `health/program.ring.test.ts` asks real ones. */
+/**
+ * Tests the JMX client with responses recorded from Jolokia 2.2.9 and Cassandra 5.0.9. `health/program.ring.test.ts`
+ * uses a real node.
+ */
 
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -21,7 +24,7 @@ afterEach(async () => {
   for (const cleanUp of cleanUps.splice(0)) await cleanUp();
 });
 
-/** A client of a Jolokia that answers as told. */
+/** Creates a client for a fake Jolokia server. */
 async function clientOf(listener: RequestListener, timeoutMs = 60_000): Promise<ManagementClient> {
   const server = createServer(listener);
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -47,8 +50,8 @@ const MODE_REPLY = {
   timestamp: 1795574025,
 };
 
-describe('questions', () => {
-  test('are asked in one request, and answered in their order', async () => {
+describe('JMX requests', () => {
+  test('are sent as one batch, with results in order', async () => {
     let asked: unknown;
     const client = await clientOf(async (request, response) => {
       const chunks: Buffer[] = [];
@@ -79,7 +82,7 @@ describe('questions', () => {
     });
   });
 
-  test('about a bean that is not there (yet) are refused', async () => {
+  test('fail with REFUSED for an unregistered MBean', async () => {
     const client = await answering({
       request: { mbean: STORAGE, type: 'read' },
       error_type: 'javax.management.InstanceNotFoundException',
@@ -92,7 +95,7 @@ describe('questions', () => {
     });
   });
 
-  test('for an operation that is not there are refused', async () => {
+  test('fail with REFUSED for an unknown operation', async () => {
     const client = await answering({
       request: { mbean: SNITCH, type: 'exec', operation: 'nope' },
       error_type: 'java.lang.IllegalArgumentException',
@@ -107,68 +110,68 @@ describe('questions', () => {
     );
   });
 
-  test('whose answers have another shape are not understood', async () => {
+  test('fail with UNEXPECTED if a result does not match its schema', async () => {
     const client = await answering({ ...MODE_REPLY, value: { OperationMode: 7 } });
     await expect(client.ask(MODE)).rejects.toMatchObject({
       code: 'UNEXPECTED',
-      message: `Cassandra's management is not understood: reading OperationMode of ${STORAGE} gave something else: OperationMode: Invalid input: expected string, received number`,
+      message: `unexpected JMX response from Cassandra: reading OperationMode of ${STORAGE} returned an invalid value: OperationMode: Invalid input: expected string, received number`,
     });
   });
 
-  test('that are not all answered are not understood', async () =>
+  test('fail with UNEXPECTED if a result is missing', async () =>
     expect((await answering(MODE_REPLY)).ask(MODE, MODE)).rejects.toMatchObject({
       code: 'UNEXPECTED',
-      message: "Cassandra's management is not understood: 2 questions did not get as many answers",
+      message: 'unexpected JMX response from Cassandra: expected 2 results',
     }));
 });
 
 describe('a client', () => {
-  test('whose server is not there says so', () => {
+  test('reports a refused connection', () => {
     const client = createManagementClient({ url: managementUrl(1) });
     cleanUps.push(() => client.close());
     return expect(client.ask(MODE)).rejects.toMatchObject({
       code: 'UNREACHABLE',
-      message: expect.stringMatching(/^Cassandra's management does not answer: .*ECONNREFUSED 127\.0\.0\.1:1$/),
+      message: expect.stringMatching(/^Cassandra's JMX endpoint is not responding: .*ECONNREFUSED 127\.0\.0\.1:1$/),
     });
   });
 
-  test('waits only so long', async () => {
+  test('times out waiting for headers', async () => {
     const client = await clientOf(() => undefined, 50);
     await expect(client.ask(MODE)).rejects.toMatchObject({ code: 'UNREACHABLE' });
   });
 
-  test('waits only so long for the rest of an answer', async () => {
+  test('times out waiting for the body', async () => {
     const client = await clientOf((_request, response) => response.write('[{"value":'), 50);
     await expect(client.ask(MODE)).rejects.toMatchObject({ code: 'UNREACHABLE' });
   });
 
-  test('reads only so much', async () => {
+  test('limits the response size', async () => {
     const client = await clientOf((_request, response) => response.end(`[${' '.repeat(1_048_576)}]`));
     await expect(client.ask(MODE)).rejects.toMatchObject({
       code: 'UNREACHABLE',
-      message: expect.stringMatching(/^Cassandra's management does not answer: .*max size/),
+      message: expect.stringMatching(/^Cassandra's JMX endpoint is not responding: .*max size/),
     });
   });
 
-  test('does not understand what is not JSON', async () => {
+  test('rejects a body that is not JSON', async () => {
     const client = await clientOf((_request, response) => response.end('<h1>Welcome</h1>'));
     await expect(client.ask(MODE)).rejects.toMatchObject({ code: 'UNEXPECTED' });
   });
 
-  test('does not understand an error page', async () => {
+  test('rejects an HTTP error page', async () => {
     const client = await clientOf((_request, response) => response.writeHead(404).end('<h1>404 Not Found</h1>'));
     await expect(client.ask(MODE)).rejects.toMatchObject({
       code: 'UNEXPECTED',
-      message: "Cassandra's management is not understood: it answered 404",
+      message: 'unexpected JMX response from Cassandra: HTTP status 404',
     });
   });
 
-  test('asks no more while sixteen wait', async () => {
+  test('rejects a request while 16 are pending', async () => {
     const client = await clientOf(() => undefined, 1000);
     const waiting = Array.from({ length: 16 }, () => client.ask(MODE).catch(() => undefined));
     await expect(client.ask(MODE)).rejects.toMatchObject({
       code: 'UNREACHABLE',
-      message: "Cassandra's management does not answer: more than 16 questions wait",
+      message: "Cassandra's JMX endpoint is not responding: more than 16 requests are pending",
     });
     await Promise.all(waiting);
   });

@@ -1,4 +1,4 @@
-/** A ring node notes repairs that succeeded, and those alone, and finishes what was decided in its own part of the day. */
+/** Tests the tracking of scheduled repairs and the daily Paxos repair. */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -24,13 +24,13 @@ beforeEach(async () => {
 });
 afterEach(() => rm(folder, { recursive: true, force: true }));
 
-/** A node whose Cassandra is what a test says. */
+/** Creates a scheduler with a fake Cassandra. */
 function node({ now = MIDNIGHT }: { now?: number } = {}) {
   const cassandra = {
     isUp: true,
-    /** Undefined: it has no schedule. */
+    /** Undefined if automatic repair is disabled. */
     rounds: undefined as { running: number; failed: number; counted: number } | undefined,
-    /** How a repair of decisions stands. */
+    /** The state of the Paxos repair. */
     repair: ['IN_PROGRESS'] as readonly string[] | null,
     begun: 0,
     now,
@@ -69,13 +69,13 @@ function node({ now = MIDNIGHT }: { now?: number } = {}) {
   return { cassandra, keep, figures: () => readRepairFigures(folder, cassandra.now) };
 }
 
-test('a round of Cassandra’s schedule is noted once it has ended, also after the program was started anew', async () => {
+test('records a scheduled round once it has finished, even across a sidecar restart', async () => {
   const { cassandra, keep, figures } = node();
   cassandra.rounds = { running: 0, failed: 0, counted: 0 };
   await keep();
   await keep();
   expect(await figures()).toEqual({ rows: null, decisions: null, days: 0 });
-  // Counted, and not yet said to run.
+  // The round is counted but not yet reported as running.
   cassandra.rounds = { running: 0, failed: 0, counted: 1 };
   await keep();
   cassandra.rounds = { running: 1, failed: 0, counted: 1 };
@@ -92,7 +92,7 @@ test('a round of Cassandra’s schedule is noted once it has ended, also after t
   expect(await figures()).toMatchObject({ rows: '2026-12-22T00:00:00.000Z' });
 });
 
-test('a round that left something out is none', async () => {
+test('does not count an incomplete round', async () => {
   const { cassandra, keep, figures } = node();
   cassandra.rounds = { running: 0, failed: 2, counted: 1 };
   await keep();
@@ -101,7 +101,7 @@ test('a round that left something out is none', async () => {
   expect(await figures()).toEqual({ rows: null, decisions: null, days: 8 });
 });
 
-test('what was decided is repaired in the node’s part of the day, again after ten minutes when it failed, and once', async () => {
+test("runs one Paxos repair in the node's time slot, and retries a failure after ten minutes", async () => {
   const { cassandra, keep, figures } = node();
   await keep();
   expect(cassandra.begun).toBe(0);
@@ -109,7 +109,7 @@ test('what was decided is repaired in the node’s part of the day, again after 
   await keep();
   await keep();
   expect(cassandra.begun).toBe(1);
-  cassandra.repair = ['FAILED', 'a replica is away'];
+  cassandra.repair = ['FAILED', 'a replica is down'];
   await keep();
   await keep();
   expect(cassandra.begun).toBe(1);
@@ -124,7 +124,7 @@ test('what was decided is repaired in the node’s part of the day, again after 
   expect(cassandra.begun).toBe(2);
 });
 
-test('a Cassandra that does not answer is asked again', async () => {
+test('retries after Cassandra did not respond', async () => {
   const { cassandra, keep } = node({ now: MIDNIGHT + 8 * HOUR_MS });
   cassandra.isUp = false;
   await keep();
@@ -133,7 +133,7 @@ test('a Cassandra that does not answer is asked again', async () => {
   expect(cassandra.begun).toBe(1);
 });
 
-test('at each moment of a day it is the turn of one node', () => {
+test('assigns each moment of the day to exactly one node', () => {
   for (let hour = 0; hour < 24; hour += 0.5) {
     const now = MIDNIGHT + hour * HOUR_MS;
     const turns = MEMBERS.filter((address) => isTurn({ now, address, members: MEMBERS.toReversed(), last: undefined }));

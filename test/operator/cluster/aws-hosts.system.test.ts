@@ -1,4 +1,4 @@
-/** An environment's ring on AWS, against moto: its Auto Scaling groups are raised; its Systems Manager takes commands and runs none. */
+/** Tests managing Cassandra instances and volumes against moto. Its SSM accepts commands but does not run them. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
@@ -47,7 +47,7 @@ const GROUP = 'as-cloudformation-calls-it';
 const MS_MAX = 60_000;
 const OPERATOR = { username: 'operator', password: 'ab12', authorityPem: '-----BEGIN CERTIFICATE-----\n' };
 
-/** The program that a ring node's machine has for it, with the settings that its user data wrote. */
+/** The expected command line of the sidecar. */
 const PROGRAM =
   '/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js';
 
@@ -99,7 +99,7 @@ async function takeSnapshot(): Promise<string | undefined> {
   return (await new EC2Client({ region: REGION }).send(create)).SnapshotId;
 }
 
-/** What a deploy makes of a ring node: a group without a machine, under the tag by which people find it. */
+/** Creates a node's Auto Scaling group as a deployment does: empty, with its Name tag. */
 async function createGroup(tag: string, name: string): Promise<void> {
   const create = new CreateLaunchTemplateCommand({ LaunchTemplateName: name, LaunchTemplateData: LAUNCH });
   await new EC2Client({ region: REGION }).send(create);
@@ -125,8 +125,8 @@ async function desiredCapacities(): Promise<Readonly<Record<string, number | und
   return Object.fromEntries(groups.map((group) => [group.AutoScalingGroupName, group.DesiredCapacity]));
 }
 
-describe('the way to the ring', () => {
-  test('is its balancer, unless a contact is named, which must show the same certificate', async () => {
+describe('the cluster target', () => {
+  test('defaults to the load balancer, and requires its certificate name from any contact', async () => {
     const certificateName = 'ring.internal.idp.example.org';
     expect(target.contact).toEqual({ host: certificateName, port: 9042, certificateName });
     const contact = { host: '127.0.0.1', port: Number(new URL(moto.url).port) };
@@ -134,7 +134,7 @@ describe('the way to the ring', () => {
     expect(forwarded.contact).toEqual({ ...contact, certificateName, beforeConnect: expect.any(Function) });
   });
 
-  test("a role's login comes from its secret, and with its region lost from a copy in another", async () => {
+  test("reads a role's secret, using a replica if the primary region is lost", async () => {
     expect(await target.login('operator')).toEqual(OPERATOR);
     const away = await environmentTarget(TEST, { contact: undefined, awayFrom: REGION });
     expect(await away.login('operator')).toEqual(OPERATOR);
@@ -144,20 +144,20 @@ describe('the way to the ring', () => {
   });
 });
 
-describe('a machine', () => {
+describe('a node', () => {
   test(
-    'is raised by its group, once, and asked by the program that it has',
+    'is started once by its Auto Scaling group, and receives commands over SSM',
     async () => {
       const hosts = target.openHosts();
-      await expect(hosts.ask(nodeOf('ring-1'), 'status')).rejects.toThrow('it has no machine yet');
+      await expect(hosts.ask(nodeOf('ring-1'), 'status')).rejects.toThrow('it has no instance yet');
       expect(await desiredCapacities()).toEqual({ [GROUP]: 0, 'of-another-environment': 0 });
       await hosts.raise(nodeOf('ring-1'));
       await hosts.raise(nodeOf('ring-1'));
       expect(await desiredCapacities()).toEqual({ [GROUP]: 1, 'of-another-environment': 0 });
-      // Moto answers for a machine that runs nothing.
-      await expect(hosts.ask(nodeOf('ring-1'), 'status')).rejects.toThrow('its machine answered what is not JSON: ""');
+      // Moto returns empty output.
+      await expect(hosts.ask(nodeOf('ring-1'), 'status')).rejects.toThrow('the instance returned invalid JSON: ""');
       const look = hosts.ask(nodeOf('ring-1'), 'repair-look', { number: 3 });
-      await expect(look).rejects.toThrow('its machine answered what is not JSON: ""');
+      await expect(look).rejects.toThrow('the instance returned invalid JSON: ""');
       const { Commands: commands = [] } = await new SSMClient({ region: REGION }).send(new ListCommandsCommand({}));
       expect(commands.map(({ DocumentName: document, Parameters: parameters }) => ({ document, parameters }))).toEqual([
         { document: 'AWS-RunShellScript', parameters: { commands: [`${PROGRAM} status`], executionTimeout: ['30'] } },
@@ -171,7 +171,7 @@ describe('a machine', () => {
   );
 
   test(
-    'of an older launch template is known for one, and another one takes its place',
+    'with an outdated launch template is detected and gets a new instance',
     async () => {
       const hosts = target.openHosts();
       await hosts.raise(nodeOf('ring-1'));
@@ -180,7 +180,7 @@ describe('a machine', () => {
       const version = { LaunchTemplateName: GROUP, LaunchTemplateData: LAUNCH };
       const ec2 = new EC2Client({ region: REGION });
       await ec2.send(new CreateLaunchTemplateVersionCommand(version));
-      // Moto starts machines of the default version, whichever their group names.
+      // Moto always launches the template's default version.
       await ec2.send(new ModifyLaunchTemplateCommand({ LaunchTemplateName: GROUP, DefaultVersion: '2' }));
       const LaunchTemplate = { LaunchTemplateName: GROUP, Version: '2' };
       await autoScaling.send(new UpdateAutoScalingGroupCommand({ AutoScalingGroupName: GROUP, LaunchTemplate }));
@@ -194,7 +194,7 @@ describe('a machine', () => {
   );
 
   test(
-    'whose volume is to be a new one gets one like it, once, and another machine takes that',
+    'gets exactly one matching replacement volume and a new instance',
     async () => {
       const ec2 = new EC2Client({ region: REGION });
       const tags = { 'picl-idp:volume': 'test/ring-1', 'picl-idp:ring-node': 'ring-1', 'picl-idp:backup': 'test/ring' };
@@ -208,7 +208,7 @@ describe('a machine', () => {
       const { id: InstanceId } = await hosts.machine(nodeOf('ring-1'));
       await ec2.send(new AttachVolumeCommand({ VolumeId: lost, InstanceId, Device: '/dev/sdf' }));
       await hosts.newVolume(nodeOf('ring-1'));
-      // Stopped and run again, before a machine has taken the new one.
+      // Simulate a rerun before an instance has attached the new volume.
       await hosts.newVolume(nodeOf('ring-1'));
       const ofNode = [{ Name: 'tag:picl-idp:ring-node', Values: ['ring-1'] }];
       const { Volumes: volumes = [] } = await ec2.send(new DescribeVolumesCommand({ Filters: ofNode }));
@@ -231,7 +231,7 @@ describe('a machine', () => {
   );
 
   test(
-    'gets a volume of its own snapshot, also while an empty one waits',
+    'gets a volume from its snapshot, even if an empty one is waiting',
     async () => {
       const SnapshotId = await takeSnapshot();
       const backups = await target.readBackups();
@@ -245,13 +245,15 @@ describe('a machine', () => {
   );
 
   test(
-    'keeps its volume when EC2 makes no other, and gets no smaller one than it was grown to',
+    'keeps its volume if CreateVolume fails, and never gets a smaller one',
     async () => {
       const ec2 = new EC2Client({ region: REGION });
       const [before] = await ownVolumes();
       await ec2.send(new ModifyVolumeCommand({ VolumeId: before?.VolumeId, Size: 300 }));
       const hosts = target.openHosts();
-      await expect(hosts.newVolume(nodeOf('ring-1'), 'snap-00000000')).rejects.toThrow('no new volume of ring-1');
+      await expect(hosts.newVolume(nodeOf('ring-1'), 'snap-00000000')).rejects.toThrow(
+        'cannot create a volume for ring-1',
+      );
       expect(await ownVolumes()).toMatchObject([{ VolumeId: before?.VolumeId }]);
       await hosts.newVolume(nodeOf('ring-1'));
       expect(await ownVolumes()).toMatchObject([
@@ -270,7 +272,9 @@ describe('a machine', () => {
       await kms.send(new DisableKeyCommand({ KeyId }));
       const error = await hosts.newVolume(nodeOf('ring-1'), SnapshotId).catch(explain);
       await kms.send(new EnableKeyCommand({ KeyId }));
-      expect(error).toMatch(/^no new volume of ring-1 .*: EC2 accepted the request, but vol-\w+ does not exist\./);
+      expect(error).toMatch(
+        /^cannot create a volume for ring-1 .*: EC2 accepted the request, but vol-\w+ does not exist\./,
+      );
       expect(error).toContain(ringKeyAlias(TEST));
       expect(await ownVolumes()).toEqual(volumes);
       expect(await hosts.machine(nodeOf('ring-1'))).toEqual(instance);
@@ -319,17 +323,17 @@ describe('a machine', () => {
   );
 
   test(
-    'that has left has no machine, and no volume that one would take',
+    'has no instance and no assigned volume after removal',
     async () => {
       const hosts = target.openHosts();
       await hosts.retire(nodeOf('ring-1'));
-      await expect(hosts.machine(nodeOf('ring-1'))).rejects.toThrow('it has no machine');
+      await expect(hosts.machine(nodeOf('ring-1'))).rejects.toThrow('it has no instance');
       expect(await ownVolumes()).toEqual([]);
     },
     MS_MAX,
   );
 
-  test('whose stack was never deployed is refused with what to deploy', async () => {
+  test('that was never deployed fails with the name of the stack to deploy', async () => {
     await expect(target.openHosts().raise(nodeOf('ring-7'))).rejects.toThrow(
       `${WITNESS} has no Auto Scaling group of ring-7: npx cdk deploy test-${WITNESS}-data`,
     );

@@ -1,4 +1,4 @@
-/** `picl-idp cluster`, `region`, `ring` and `doctor` on a ring of their own: a node in each of two regions, which nobody has started. */
+/** Tests `cluster`, `region`, `ring` and `doctor` on a dedicated cluster with one node in each of two regions. */
 
 import { afterAll, beforeAll } from '@jest/globals';
 import type { Ring } from '../../../tools/prove/ring/ring.ts';
@@ -14,7 +14,7 @@ import { driftCases } from './drift-cases.ts';
 import { initCases } from './init-cases.ts';
 import { keysCases } from './keys-cases.ts';
 
-describeRing('a ring that nobody has started', () => {
+describeRing('an initially stopped cluster', () => {
   let ring: Ring | undefined;
   const theRing = () => {
     if (ring === undefined) throw new Error('the ring is not there');
@@ -25,7 +25,7 @@ describeRing('a ring that nobody has started', () => {
   }, RING_WAIT_MS_MAX);
   afterAll(() => ring?.end());
 
-  // In this order: the first one makes the ring that the others work with.
+  // The order matters: the first group initializes the cluster for the others.
   initCases(theRing);
   driftCases(theRing);
   contactCases(theRing);

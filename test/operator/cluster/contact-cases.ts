@@ -1,4 +1,4 @@
-/** How an operator reaches the ring, and what is said when it is not reached. */
+/** Test cases for the operator's CQL connection and its error messages. */
 
 import { readFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
@@ -15,9 +15,9 @@ const MS_MAX = 60_000;
 export function contactCases(theRing: () => Ring): void {
   const theTarget = () => ringFileTarget(theRing().file, { contact: undefined });
 
-  describe("an operator's one connection", () => {
+  describe("the operator's connection", () => {
     test(
-      'goes through a forwarded port under the name of the certificate, and to no other ring node',
+      'works through a port forward, and connects to no other node',
       async () => {
         const { contact, login, plan } = theTarget();
         const forwarded = await forward(contact);
@@ -36,31 +36,31 @@ export function contactCases(theRing: () => Ring): void {
     );
 
     test(
-      'is refused by the name of the certificate, with the names that it has',
+      "fails on a name mismatch, and lists the certificate's names",
       async () => {
         const { contact, login } = theTarget();
         const elsewhere = { ...contact, certificateName: 'ring.internal.idp.example.org' };
         await expect(openRingSession(elsewhere, await login('operator'))).rejects.toThrow(
-          /^the certificate at [\d.]+:9042 is not for ring\.internal\.idp\.example\.org but for .*DNS:ring-1\.ring\.test.*; name a ring node or its balancer by --contact HOST:PORT$/,
+          /^the certificate at [\d.]+:9042 is not for ring\.internal\.idp\.example\.org but for .*DNS:ring-1\.ring\.test.*; pass a Cassandra node or its load balancer as --contact HOST:PORT$/,
         );
       },
       MS_MAX,
     );
 
     test(
-      'is refused when another authority signed the certificate',
+      'fails if a different CA signed the certificate',
       async () => {
         const { contact, login } = theTarget();
         const { certificatePem: authorityPem } = await createAuthority('another', Date.now());
         await expect(openRingSession(contact, { ...(await login('operator')), authorityPem })).rejects.toThrow(
-          /^the certificate at [\d.]+:9042 was not signed by the authority in the secret of role operator \([A-Z_]+\); authorityPem of that secret must be/,
+          /^the certificate at [\d.]+:9042 was not signed by the CA in the secret of role operator \([A-Z_]+\); authorityPem of that secret must be/,
         );
       },
       MS_MAX,
     );
 
     test(
-      "is tried by doctor with each service's login, and another authority in one of them is a fault",
+      "is checked by doctor with each service's secret, which detects a wrong CA",
       async () => {
         const target = theTarget();
         const { certificatePem: authorityPem } = await createAuthority('another', Date.now());
@@ -73,7 +73,7 @@ export function contactCases(theRing: () => Ring): void {
           {
             subject: 'ring role webhead',
             verdict: 'fault',
-            detail: expect.stringContaining('was not signed by the authority in the secret of role webhead'),
+            detail: expect.stringContaining('was not signed by the CA in the secret of role webhead'),
             remedy: 'authorityPem of that secret must be the certificate of the secret ring-authority/clients',
           },
         ]);
@@ -82,31 +82,31 @@ export function contactCases(theRing: () => Ring): void {
     );
 
     test(
-      'says who is not there, and that there is another way',
+      'names an unreachable endpoint and suggests --contact',
       async () => {
         const { login } = theTarget();
         const nobody = { host: '127.0.0.1', port: 1, certificateName: undefined };
         await expect(openRingSession(nobody, await login('operator'))).rejects.toThrow(
-          /^no ring node answers at 127\.0\.0\.1:1: connect ECONNREFUSED 127\.0\.0\.1:1; raise the ring, or name another way to it by --contact/,
+          /^no Cassandra node responds at 127\.0\.0\.1:1: connect ECONNREFUSED 127\.0\.0\.1:1; start the cluster, or pass another endpoint as --contact/,
         );
       },
       MS_MAX,
     );
 
     test(
-      'tells a wrong password, and never shows one',
+      'reports a wrong password without revealing it',
       async () => {
         const { contact, login } = theTarget();
         const wrong = { ...(await login('operator')), password: 'guessed' };
         const error = await openRingSession(contact, wrong).catch((one: unknown) => one);
-        expect(error).toMatchObject({ message: 'the ring refuses the password of role operator in its secret' });
+        expect(error).toMatchObject({ message: 'Cassandra rejected the password in the secret of role operator' });
         expect(JSON.stringify(error, Object.getOwnPropertyNames(error))).not.toContain('guessed');
       },
       MS_MAX,
     );
 
     test(
-      'a statement that fails is not in the error: it may hold a password',
+      'omits a failed statement from the error, because it may contain a password',
       async () => {
         const { contact, login } = theTarget();
         const session = await openRingSession(contact, await login('operator'));
@@ -116,7 +116,7 @@ export function contactCases(theRing: () => Ring): void {
           (one) => one,
         );
         await session.close();
-        expect(error.message).toBe('the ring did not do what was asked: operator already exists');
+        expect(error.message).toBe('the CQL statement failed: operator already exists');
         expect(`${error.stack} ${JSON.stringify(error)} ${String(error.cause)}`).not.toContain('secret-word');
       },
       MS_MAX,
@@ -144,7 +144,7 @@ async function forward(to: { host: string; port: number }): Promise<{ port: numb
   };
 }
 
-/** Of this network, as the kernel has them: an address is written in the order of the machine's bytes. */
+/** Reads this network namespace's connections from the kernel, which prints addresses in host byte order. */
 async function connectionsTo(address: string): Promise<number> {
   const bytes = address.split('.').map(Number).reverse();
   const hex = Buffer.from(bytes).toString('hex').toUpperCase();

@@ -1,4 +1,4 @@
-/** A ring that somebody changed by hand, or that is not the planned one. */
+/** Test cases for a cluster that was changed manually or does not match its plan. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
@@ -11,15 +11,15 @@ import type { Ring } from '../../../tools/prove/ring/ring.ts';
 import { piclIdp } from '../support/picl-idp.ts';
 
 const MS_MAX = 240_000;
-/** A ring node takes a role's former password for two seconds more, and no other one for four. */
+/** A node accepts a role's old password for two more seconds, and rejects another change for four. */
 const PASSWORD_MS = 6000;
 
 export function driftCases(theRing: () => Ring): void {
   const theTarget = () => ringFileTarget(theRing().file, { contact: undefined });
 
-  describe('a ring that was changed by hand', () => {
+  describe('a manually changed cluster', () => {
     test(
-      'doctor names each difference with its remedy, init puts it right, and doctor finds nothing',
+      'doctor reports each difference with a fix, and finds none after init',
       async () => {
         const target = theTarget();
         await asOperator(target, [
@@ -40,26 +40,26 @@ export function driftCases(theRing: () => Ring): void {
           {
             subject: 'ring role webhead',
             verdict: 'fault',
-            detail: 'may do what it need not: CREATE on <keyspace picl>',
+            detail: 'has excess permissions: CREATE on <keyspace picl>',
             remedy,
           },
           {
             subject: 'ring role tokenserver',
             verdict: 'fault',
-            detail: 'the ring refuses the password of role tokenserver in its secret',
+            detail: 'Cassandra rejected the password in the secret of role tokenserver',
             remedy,
           },
           {
             subject: 'ring role cassandra',
             verdict: 'fault',
-            detail: 'is there, and everybody knows its password',
+            detail: 'still exists, and its default password is public',
             remedy,
           },
           ...['alice', 'bob'].map((role) => ({
             subject: 'other ring roles',
             verdict: 'fault',
-            detail: `role ${role} is not planned`,
-            remedy: `unless it is meant, by picl-idp ring cql: DROP ROLE "${role}"`,
+            detail: `unexpected role ${role}`,
+            remedy: `if it is not intended, run in picl-idp ring cql: DROP ROLE "${role}"`,
           })),
         ]);
         const { code, stdout } = await piclIdp(['cluster', 'init', '--ring', theRing().file]);
@@ -67,8 +67,8 @@ export function driftCases(theRing: () => Ring): void {
         const done = stdout.split('\n').filter((line) => line.endsWith(': done'));
         expect(done).toEqual(['default superuser gone: done', 'role tokenserver: done', 'rights of roles: done']);
         expect(stdout.trimEnd().split('\n').slice(-2)).toEqual([
-          '  WARNING: role alice is not planned; unless it is meant, by picl-idp ring cql: DROP ROLE "alice"',
-          '  WARNING: role bob is not planned; unless it is meant, by picl-idp ring cql: DROP ROLE "bob"',
+          '  WARNING: role alice is not planned; if it is not intended, run in picl-idp ring cql: DROP ROLE "alice"',
+          '  WARNING: role bob is not planned; if it is not intended, run in picl-idp ring cql: DROP ROLE "bob"',
         ]);
         await asOperator(target, ['DROP ROLE "alice"', 'DROP ROLE "bob"']);
         expect(await doctor(theRing())).toEqual({ code: 0, faults: [] });
@@ -77,11 +77,11 @@ export function driftCases(theRing: () => Ring): void {
     );
   });
 
-  describe('a ring that is not the planned one', () => {
+  describe('init on a cluster that does not match the plan', () => {
     const plan = () => theTarget().plan;
 
     test(
-      'replicas that are planned for a further data centre are refused before its node is raised',
+      'rejects an additional data center before starting its node',
       async () => {
         const witness = {
           name: 'ring-9',
@@ -101,45 +101,45 @@ export function driftCases(theRing: () => Ring): void {
         expect(outcome).toEqual({
           raised: [],
           message:
-            'keyspace picl_claims has replicas us-east-1: 1, us-west-2: 1, planned is us-east-1: 1, us-east-2: 1, us-west-2: 1: init does not change the replicas of a ring that has data: picl-idp ring add brings planned ones, or plan those that it has',
+            'keyspace picl_claims has replicas us-east-1: 1, us-west-2: 1, expected us-east-1: 1, us-east-2: 1, us-west-2: 1: init does not change the replication of a cluster that has data: run picl-idp ring add, or configure the actual replication',
         });
       },
       MS_MAX,
     );
 
     test(
-      'a node in another rack than planned is refused: it keeps its place for life',
+      'rejects a node in the wrong rack',
       async () => {
         const nodes = plan().nodes.map((node) => ({ ...node, rack: 'elsewhere' }));
         const [{ name, address, rack } = { name: '', address: '', rack: '' }] = plan().nodes;
         expect((await tryInit(theTarget(), { ...plan(), nodes })).message).toBe(
-          `${name} at ${address} stands in data centre us-east-1, rack ${rack}, planned is data centre us-east-1, rack elsewhere: a node keeps its place for life: plan it where it is`,
+          `${name} at ${address} is in data center us-east-1, rack ${rack}, expected data center us-east-1, rack elsewhere: a node cannot move: configure its actual location`,
         );
       },
       MS_MAX,
     );
 
     test(
-      'a node that nobody planned is refused',
+      'rejects an unplanned node',
       async () => {
         const [first] = plan().nodes;
         const nodes = first === undefined ? [] : [first];
         expect((await tryInit(theTarget(), { ...plan(), nodes })).message).toMatch(
-          /^the ring has a node at [\d.]+ that is not planned: plan it, or have it leave by nodetool decommission$/,
+          /^the cluster has an unplanned node at [\d.]+: add it to the configuration, or remove it with nodetool decommission$/,
         );
       },
       MS_MAX,
     );
 
     test(
-      "an operator whose secret is not the ring's is told so, when there is no default superuser to mend it",
+      'reports a wrong operator password if the default superuser is gone',
       async () => {
         const target = theTarget();
         const other: RingTarget = {
           ...target,
           login: async (role) => ({ ...(await target.login(role)), password: 'another' }),
         };
-        // Waits as long as the first superuser may take to come, by a clock that runs faster.
+        // A fast clock shortens the wait for the default superuser.
         let now = 0;
         const clock = {
           now: () => now,
@@ -149,7 +149,7 @@ export function driftCases(theRing: () => Ring): void {
         };
         const { message } = await tryInit(other, plan(), clock);
         expect(message).toMatch(
-          /^a ring as planned: not after 180 s: the ring refuses the password of role operator in its secret, and has no role cassandra as a new ring has: give the role the password of the secret/,
+          /^verify the cluster topology: timed out after 180 s: Cassandra rejected the password in the secret of role operator, and the default role cassandra cannot log in either: change the role's password or the secret/,
         );
       },
       MS_MAX,
@@ -157,7 +157,7 @@ export function driftCases(theRing: () => Ring): void {
   });
 }
 
-/** @returns which nodes were raised, and why it ended. */
+/** @returns the started nodes and the outcome. */
 async function tryInit(
   target: RingTarget,
   plan: RingPlan,

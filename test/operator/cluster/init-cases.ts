@@ -1,4 +1,4 @@
-/** The ring is made by runs that die, and by one that does not. */
+/** Test cases that crash `cluster init` at every step and resume it. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
@@ -18,10 +18,13 @@ import { RING_WAIT_MS_MAX } from '../../../tools/prove/ring/use-ring.ts';
 import { piclIdp } from '../support/picl-idp.ts';
 
 const RUNS_MAX = 40;
-/** What is done twice would be found here: two nodes, two statements for logins and each other keyspace of Cassandra's, five for roles, two for keyspaces, eight rights. */
+/**
+ * A repeated action would exceed this count: node starts, system keyspace changes, five role statements, two keyspaces
+ * and eight grants.
+ */
 const DEEDS = 2 + 2 + 2 + 5 + 2 + 8;
 
-/** Every step, in its order. */
+/** All steps, in order. */
 const STEPS = [
   'replication as planned, if the ring is there',
   'raise ring-1',
@@ -43,7 +46,7 @@ const STEPS = [
 export function initCases(theRing: () => Ring): void {
   describe('cluster init', () => {
     test(
-      'runs that die right after the first thing of each step make one ring between them, and none does anything again',
+      'completes without repeating work if it crashes after the first action of each step',
       async () => {
         const target = ringFileTarget(theRing().file, { contact: undefined });
         const logins = await loginsOf(target);
@@ -91,7 +94,7 @@ export function initCases(theRing: () => Ring): void {
     );
 
     test(
-      'a ring that is made is left as it is, and every step says so to programs',
+      'changes nothing on an initialized cluster, and reports each step as already done',
       async () => {
         const { code, stdout, stderr } = await piclIdp(['cluster', 'init', '--ring', theRing().file, '--json']);
         expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
@@ -118,10 +121,10 @@ export function initCases(theRing: () => Ring): void {
 const DEATH = 'the run dies here';
 
 interface Fate {
-  /** What was done to the ring, by all runs. */
+  /** The actions of all runs. */
   readonly deeds: string[];
   begin(step: string): void;
-  /** @throws Error when the run is to die after this. */
+  /** @throws Error if the run should crash after this action. */
   did(deed: string): void;
 }
 
@@ -143,7 +146,7 @@ function createFate(): Fate {
   };
 }
 
-/** A run that dies after what it does: a node raised, or a statement but for those of migrations, which die elsewhere. */
+/** Crashes a run after a node start or a statement. Migration crashes are tested elsewhere. */
 function mortal(
   { hosts, open }: { hosts: RingHosts; open: OpenRingSession },
   fate: Fate,
@@ -153,7 +156,7 @@ function mortal(
       ...hosts,
       raise: async (node) => {
         await hosts.raise(node);
-        // A node that is not in the ring yet is raised again by the next run, which does no harm; that one waits for it.
+        // The next run harmlessly starts a node again if it has not joined yet, and waits for it.
         const deed = `raise ${node.name}`;
         if (!fate.deeds.includes(deed)) fate.did(deed);
       },

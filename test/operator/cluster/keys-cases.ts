@@ -1,4 +1,4 @@
-/** `picl-idp keys` on a ring in use: certificates, authorities and passwords are replaced while a service runs. */
+/** Test cases that rotate certificates, CAs and passwords while a service is connected. */
 
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -19,17 +19,17 @@ import { piclIdp } from '../support/picl-idp.ts';
 
 const MS_MAX = 240_000;
 const DAY_MS = 86_400_000;
-/** A ring node takes a role's former password for two seconds more. */
+/** A node accepts a role's old password for two more seconds. */
 const PASSWORD_MS = 4000;
 
-/** What the driver does not tell of its hosts. */
+/** Driver internals that its public types omit. */
 interface ConnectedHost {
   readonly pool: { readonly connections: readonly { readonly netClient: { destroy(): void } }[] };
 }
 
 export function keysCases(theRing: () => Ring): void {
-  describe('keys of a ring in use', () => {
-    /** Was there before everything else, and read its secret then. */
+  describe('key rotation on a live cluster', () => {
+    /** A service that connected, and read its secret, before any rotation. */
     let running: RingDriver;
     const lines: string[] = [];
     const log = createLogger({ service: 'test', write: (line) => void lines.push(line) });
@@ -54,7 +54,7 @@ export function keysCases(theRing: () => Ring): void {
     }, MS_MAX);
     afterAll(() => running?.shutdown());
 
-    /** All connections of the service end, and it has to come back by itself. */
+    /** Closes the service's connections and waits for it to reconnect. */
     async function comesBack(driver: RingDriver): Promise<void> {
       const { hosts } = driver.client as unknown as { readonly hosts: { values(): readonly ConnectedHost[] } };
       for (const { pool } of hosts.values()) for (const { netClient } of pool.connections) netClient.destroy();
@@ -62,17 +62,17 @@ export function keysCases(theRing: () => Ring): void {
     }
 
     test(
-      'a new password locks nobody out, neither before the ring has it nor after',
+      'logins work both before and after Cassandra gets a new password',
       async () => {
         expect(await keys('renew', '--passwords')).toMatchObject({ code: 0 });
         await comesBack(running);
         const started = await service();
-        expect(lines.join()).toContain('the ring does not know the newest login of its secret');
+        expect(lines.join()).toContain('Cassandra rejected the newest credentials');
         expect((await keys('renew', '--passwords')).stdout).toContain(
-          'ring-role/webhead: kept, the ring does not know',
+          'ring-role/webhead: unchanged, its newest password is not yet applied',
         );
         const init = await piclIdp(['cluster', 'init', '--ring', theRing().file]);
-        expect(init).toMatchObject({ code: 0, stderr: expect.stringContaining('took the one before') });
+        expect(init).toMatchObject({ code: 0, stderr: expect.stringContaining('the previous one was used') });
         expect(init.stdout).toContain('role operator: done');
         await sleep(PASSWORD_MS);
         for (const driver of [running, started]) await comesBack(driver);
@@ -82,7 +82,7 @@ export function keysCases(theRing: () => Ring): void {
       MS_MAX,
     );
 
-    /** The certificate that a node shows to clients. */
+    /** Returns the node's client-facing certificate. */
     function shown({ address, cqlPort }: RingNode): Promise<X509Certificate> {
       return new Promise((resolve, reject) => {
         const socket = connect({ host: address, port: cqlPort, rejectUnauthorized: false }, () => {
@@ -96,7 +96,7 @@ export function keysCases(theRing: () => Ring): void {
     }
 
     test(
-      'a certificate that ends soon is renewed: new connections see the new one, and those that are open go on',
+      'renews an expiring certificate without closing open connections',
       async () => {
         const { secretsFolder } = theRing().description;
         const store = openFileStore(secretsFolder);
@@ -110,7 +110,7 @@ export function keysCases(theRing: () => Ring): void {
         await takeUp();
         const old = await shown(first());
         expect(old.serialNumber).toBe(new X509Certificate(clients.certificatePem).serialNumber);
-        expect((await keys('renew')).stdout).toContain(`ring-node/${first().name}: renewed, until`);
+        expect((await keys('renew')).stdout).toContain(`ring-node/${first().name}: renewed, valid until`);
         await takeUp();
         expect((await shown(first())).validToDate.getTime()).toBeGreaterThan(Date.now() + 700 * DAY_MS);
         expect(await asks(running)).toBe(true);
@@ -120,7 +120,7 @@ export function keysCases(theRing: () => Ring): void {
     );
 
     test(
-      'authorities are replaced, step by step, and a service that knew the old one alone comes back',
+      'rotates the CAs, and a service that knew only the old CA reconnects',
       async () => {
         const authority = async () => {
           const { clientsAuthorityPem: pem } = JSON.parse(
@@ -132,7 +132,7 @@ export function keysCases(theRing: () => Ring): void {
         expect((await keys('authorities', 'prepare')).code).toBe(0);
         expect(await keys('authorities', 'promote')).toMatchObject({
           code: 1,
-          stderr: expect.stringContaining('did not take up the newest secret yet'),
+          stderr: expect.stringContaining('the newest secret is not yet loaded on'),
         });
         await takeUp();
         expect((await keys('authorities', 'promote')).code).toBe(0);

@@ -1,4 +1,4 @@
-/** Where ring nodes stand, as the ring itself tells it, against the plan. */
+/** Tests the comparison of node locations and tokens with the plan. */
 
 import { expect, test } from '@jest/globals';
 import { locationFaults } from '../../../app/operator/cluster/locations.ts';
@@ -21,11 +21,11 @@ const ringWith = (tokens: readonly (readonly string[] | null)[]) => ({
     ),
 });
 
-test('a ring as planned has no fault, also while a node has not chosen its tokens', async () => {
+test('accepts a cluster that matches the plan, even if a node has no tokens yet', async () => {
   expect(await locationFaults(ringWith([['1', '2'], ['3', '4'], null]), PLAN)).toEqual([]);
 });
 
-test('two nodes with the same tokens are a fault: one of them gets no rows', async () => {
+test('reports two nodes with the same tokens', async () => {
   const [fault, ...others] = await locationFaults(
     ringWith([
       ['1', '2'],
@@ -35,7 +35,7 @@ test('two nodes with the same tokens are a fault: one of them gets no rows', asy
     PLAN,
   );
   expect(fault?.what).toBe(
-    'the ring nodes at 10.0.0.2 and 10.0.0.3 have the same tokens, and one of them gets no rows',
+    'the Cassandra nodes at 10.0.0.2 and 10.0.0.3 have the same tokens, so one of them owns no data',
   );
   expect(others).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** Logins get more replicas step by step, whoever else does the same at the same time. */
+/** Tests the gradual replication of system_auth, including concurrent runs. */
 
 import { expect, test } from '@jest/globals';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
@@ -19,7 +19,7 @@ const NODES = ['10.0.0.1', '10.0.0.2', '10.0.1.1', '10.0.1.2'].map(
 const SIMPLE = "{'class': 'SimpleStrategy', 'replication_factor': ";
 const PLANNED = "{'class': 'NetworkTopologyStrategy', 'east': 2, 'west': 2}";
 
-/** @param others what another run changes while this one waits for one schema, one change each time. */
+/** @param others a concurrent run's changes, one for each wait for schema agreement. */
 async function replicateLogins(others: readonly string[]): Promise<readonly string[]> {
   let replication = `${SIMPLE}1}`;
   const events: string[] = [];
@@ -58,7 +58,7 @@ async function replicateLogins(others: readonly string[]): Promise<readonly stri
   return events;
 }
 
-test('all logins are read from every replica before there are twice as many, and after the last change', async () => {
+test('reads at ALL before each doubling and after the last change', async () => {
   expect(await replicateLogins([])).toEqual([
     `read with ${SIMPLE}1}`,
     `changed to ${SIMPLE}2}`,
@@ -70,11 +70,11 @@ test('all logins are read from every replica before there are twice as many, and
   ]);
 });
 
-test('what another run did meanwhile is not taken back', async () => {
+test("does not undo a concurrent run's change", async () => {
   expect(await replicateLogins([PLANNED])).toEqual([`read with ${SIMPLE}1}`, `read with ${PLANNED}`]);
 });
 
-test('replicas that another run added are read before there are more', async () => {
+test('reads replicas that a concurrent run added before adding more', async () => {
   expect(await replicateLogins([`${SIMPLE}2}`])).toEqual([
     `read with ${SIMPLE}1}`,
     `read with ${SIMPLE}2}`,

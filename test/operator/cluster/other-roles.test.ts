@@ -1,4 +1,4 @@
-/** Roles that somebody made by hand, whatever they may do. */
+/** Tests the detection of manually created roles. */
 
 import { expect, test } from '@jest/globals';
 import { RING_ROLES, type RingLogins } from '../../../app/operator/cluster/logins.ts';
@@ -11,10 +11,10 @@ const LOGINS = Object.fromEntries(
 const found = (...roles: readonly string[]) =>
   otherRoles({ read: async () => roles.map((role) => ({ role, is_superuser: false, member_of: null })) }, LOGINS);
 
-test('a role that nobody planned is named though it is no superuser', async () => {
+test('reports an unplanned role even if it is not a superuser', async () => {
   expect(await found('webhead', 'mallory', 'operator', 'bob')).toEqual(['bob', 'mallory']);
 });
 
-test("the ring's own roles are not, nor the default superuser, which goes by a step of its own", async () => {
+test('ignores the planned roles and the default superuser', async () => {
   expect(await found('cassandra', 'operator', 'dbwriter', 'webhead', 'tokenserver')).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** Nodes are raised into a new ring, and into one that has rows only when it knows them. */
+/** Tests which nodes `cluster init` starts in new and existing clusters. */
 
 import { expect, test } from '@jest/globals';
 import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
@@ -25,16 +25,16 @@ const PLAN: RingPlan = {
 };
 
 interface RingSoFar {
-  /** Names of nodes that run. */
+  /** Names of running nodes. */
   readonly up: readonly string[];
-  /** Names of nodes that have a part of the ring. */
+  /** Names of cluster members. */
   readonly members: readonly string[];
   readonly keyspaces: readonly string[];
-  /** Names of nodes whose volumes have rows. @default - the members' */
+  /** Names of nodes whose volumes have data. @default - the members */
   readonly withRows?: readonly string[];
 }
 
-/** @returns which nodes were raised, and why it ended. */
+/** @returns the started nodes and the outcome. */
 async function raiseAll({
   up,
   members,
@@ -53,13 +53,13 @@ async function raiseAll({
       if (raised.includes(name)) running.add(name);
       return 'has-rows';
     }
-    if (!raised.includes(name)) throw new Error('it has no machine yet');
+    if (!raised.includes(name)) throw new Error('it has no instance yet');
     if (mode !== 'new') return 'empty';
     running.add(name);
     return 'admitted';
   };
   const status = async ({ name }: PlannedNode) => {
-    if (!running.has(name)) throw new Error('it has no machine yet');
+    if (!running.has(name)) throw new Error('it has no instance yet');
     const known = new Set([...members, ...running]);
     return { operationMode: 'NORMAL', live: addressesOf(running), members: addressesOf(known), keyspaces };
   };
@@ -75,37 +75,37 @@ async function raiseAll({
   }
 }
 
-test('a new ring is raised, also when some of its nodes are there already', async () => {
+test('starts a new cluster, even if some nodes are already up', async () => {
   const all = { raised: ['ring-1', 'ring-2', 'ring-3'], ended: 'done' };
   expect(await raiseAll({ up: [], members: [], keyspaces: CASSANDRAS })).toEqual(all);
   const begun = { up: ['ring-1'], members: ['ring-1'], keyspaces: CASSANDRAS };
   expect(await raiseAll(begun)).toEqual({ ...all, raised: ['ring-2', 'ring-3'] });
 });
 
-test('members of a ring that has accounts are raised again', async () => {
+test('restarts the members of a cluster that has accounts', async () => {
   const members = ['ring-1', 'ring-2', 'ring-3'];
   const ring = { up: ['ring-2', 'ring-3'], members, keyspaces: [...CASSANDRAS, ...OURS] };
   expect(await raiseAll(ring)).toEqual({ raised: ['ring-1'], ended: 'done' });
 });
 
 test.each([
-  ['while the others say that the ring has accounts', ['ring-2', 'ring-3']],
+  ['while its peers are up', ['ring-2', 'ring-3']],
   ['while all others are down', []],
-])('a member that lost its rows is not taken for a new node, %s', async (_when, up) => {
+])('rejects a member that lost its data, %s', async (_when, up) => {
   const members = ['ring-1', 'ring-2', 'ring-3'];
   const ring = { up, members, keyspaces: [...CASSANDRAS, ...OURS], withRows: ['ring-2', 'ring-3'] };
   expect((await raiseAll(ring)).ended).toBe(
-    'the ring has rows, and the volume of ring-1 has none: picl-idp ring replace has it take them from the others',
+    'the cluster has data, but the volume of ring-1 is empty: run picl-idp ring replace to stream data to it',
   );
 });
 
 test.each([
   ['the last', ['ring-1', 'ring-2'], 'ring-3 at 10.0.0.3'],
   ['the first', ['ring-2', 'ring-3'], 'ring-1 at 10.0.0.1'],
-])('a node that a ring with accounts never had is not raised: %s', async (_which, members, newcomer) => {
+])('does not start a new node in a cluster that has accounts: %s', async (_which, members, newcomer) => {
   const { raised, ended } = await raiseAll({ up: members, members, keyspaces: [...CASSANDRAS, ...OURS] });
   expect(raised).toEqual([]);
   expect(ended).toMatch(
-    `the ring has accounts, and never had ${newcomer}: a node that joins it empty would answer for rows that it never got; picl-idp ring add has it take its rows first`,
+    `the cluster has accounts and does not include ${newcomer}: an empty node would serve reads without data; run picl-idp ring add, which streams the data first`,
   );
 });

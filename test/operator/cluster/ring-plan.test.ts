@@ -1,4 +1,4 @@
-/** The ring as planned: in which order its nodes are raised, and how many replicas each data centre has. */
+/** Tests the cluster plan's start order and replication. */
 
 import { describe, expect, test } from '@jest/globals';
 import {
@@ -39,11 +39,11 @@ const PLAN: RingPlan = {
 
 const namesOf = (groups: readonly (readonly PlannedNode[])[]) => groups.map((group) => group.map(({ name }) => name));
 
-test('nodes are raised one by one, a seed of each rack before the second of any, region after region', () => {
+test('orders nodes by region, with a seed from each rack first', () => {
   expect(namesOf(raiseOrder(PLAN, 1))).toEqual([['ring-2'], ['ring-3'], ['ring-1'], ['ring-4'], ['ring-5']]);
 });
 
-test('with several at once the first is raised alone, and each that is no seed, since it chooses its tokens by those that it sees', () => {
+test('starts the first node and each non-seed alone', () => {
   const seeds = ['ring-1', 'ring-2', 'ring-3'].map((name, index) => node(name, 'east', `rack-${index}`));
   const later = ['ring-4', 'ring-5'].map((name, index) => node(name, 'east', `rack-${index}`, false));
   const plan = { name: 'test', dataCentres: DATA_CENTRES.slice(0, 1), nodes: [...seeds, ...later] };
@@ -51,24 +51,24 @@ test('with several at once the first is raised alone, and each that is no seed, 
 });
 
 describe('replication', () => {
-  test('a witness has claims and logins, and nothing else', () => {
+  test('replicates only claims and system keyspaces to a witness', () => {
     expect(replicationOf(PLAN, 'picl')).toEqual({ east: 3, west: 3 });
     expect(replicationOf(PLAN, 'picl_claims')).toEqual({ east: 3, west: 3, witness: 1 });
     expect(systemReplication(PLAN)).toEqual({ east: 3, west: 3, witness: 1 });
   });
 
-  test('a decision of the world outlives a region with a witness, and none without', () => {
+  test('a global quorum survives the loss of a region only with a witness', () => {
     expect(serialMajority({ east: 3, west: 3, witness: 1 }, 'east')).toEqual({ left: 4, needed: 4 });
     expect(serialMajority({ east: 3, west: 3 }, 'east')).toEqual({ left: 3, needed: 4 });
   });
 });
 
-test('an environment without ring nodes has no ring', () => {
+test('an environment without Cassandra nodes has no cluster', () => {
   expect(ringTargetOf(DEV, { contact: undefined })).toBeUndefined();
 });
 
-describe('the ring of an environment', () => {
-  test('is what its data say, the witness last and no seed', () =>
+describe("an environment's cluster plan", () => {
+  test('matches the configuration, with the witness last and not a seed', () =>
     expect(ringTargetOf(smallEnvironment('test'), { contact: undefined })?.plan).toEqual({
       name: 'test',
       dataCentres: [
@@ -96,7 +96,7 @@ describe('the ring of an environment', () => {
       ],
     }));
 
-  test.each([LOADTEST, PROD])('$name: each node has the group that commands look for, in its region', (environment) => {
+  test.each([LOADTEST, PROD])('$name: each node has a tagged Auto Scaling group in its region', (environment) => {
     const { nodes } = ringTargetOf(environment, { contact: undefined })?.plan ?? { nodes: [] };
     const groups = resourcesOf(stacksOf(sharedStacks(), environment.name), 'AWS::AutoScaling::AutoScalingGroup');
     const tagged = groups.map(({ stack, resource }) => `${stack.name} ${tagOf(resource, 'Name')}`);

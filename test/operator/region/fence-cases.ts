@@ -1,4 +1,4 @@
-/** `picl-idp region fence` and `unfence`. */
+/** Test cases for `picl-idp region fence` and `unfence`. */
 
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { openRingSession, type RingSession } from '../../../app/operator/cluster/ring-session.ts';
@@ -13,7 +13,7 @@ const WEST = 'us-west-2';
 const EAST = 'us-east-1';
 
 export function fenceCases(theRing: () => Ring): void {
-  /** In this process, by somebody who answers `answer`. */
+  /** Runs the command in this process, replying to the prompt with `answer`. */
   const say = async (
     verb: 'fence' | 'unfence',
     region: string,
@@ -35,7 +35,7 @@ export function fenceCases(theRing: () => Ring): void {
   };
   const rows = () =>
     withSession((session) => session.read("SELECT region, fenced, reason FROM picl.fences WHERE scope = 'all'"));
-  /** As an operator elsewhere does it, whom nobody here could ask. */
+  /** Writes a fence row directly, like an operator in a partitioned region. */
   const fenceElsewhere = (region: string, { aheadMs }: { aheadMs: number }) =>
     withSession((session) =>
       session.write(
@@ -53,24 +53,24 @@ export function fenceCases(theRing: () => Ring): void {
     afterAll(() => theRing().start(secondNode()));
 
     test(
-      'says what it means, and does nothing without a yes',
+      'prints its effects, and requires confirmation',
       async () => {
         const { code, stdout, stderr } = await piclIdp(['region', 'fence', WEST, '--ring', theRing().file]);
         expect({ code, stderr }).toEqual({
           code: 1,
-          stderr: `picl-idp: ${WEST} is left as it is: nobody is at a terminal to confirm it; --yes does\n`,
+          stderr: `picl-idp: ${WEST} was not changed: there is no terminal to confirm on; pass --yes\n`,
         });
         expect(stdout).toBe(
           `${[
-            `To fence ${WEST} of ${theRing().description.clusterName} means:`,
-            `- Services of ${EAST} no longer ask ${WEST} before they refuse, and know of this within 5 s; nothing is deployed.`,
-            `- What ${WEST} stored last and did not replicate is unknown to ${EAST}: requests that need it are refused for good, no longer with 503. It comes back with ${WEST}.`,
-            `- Services that still run in ${WEST} answer 503 to everything from the moment at which they read this.`,
-            `- Sign-up, verification, passwords and deletion need a majority of all replicas: they answer 503 until ${WEST} is back, fence or not (replicas left: 1, needed: 2).`,
-            '- Traffic is not moved by this: health checks and DNS do that.',
+            `Effects of fencing ${WEST} of ${theRing().description.clusterName}:`,
+            `- Within 5 s, services in ${EAST} stop checking ${WEST} before they reject a request. No deployment is needed.`,
+            `- Writes that ${WEST} had not replicated are missing in ${EAST} until it returns. Requests that need them are rejected instead of getting 503.`,
+            `- Services that still run in ${WEST} return 503 to every request once they read the fence.`,
+            `- Sign-up, verification, passwords and deletion need a global quorum: they return 503 until ${WEST} is back, with or without a fence (replicas left: 1, needed: 2).`,
+            '- The fence does not move traffic. Health checks and DNS do that.',
           ].join('\n')}\n`,
         );
-        await expect(say('fence', WEST, { answer: EAST })).rejects.toThrow(`${WEST} is left as it is: got "${EAST}"`);
+        await expect(say('fence', WEST, { answer: EAST })).rejects.toThrow(`${WEST} was not changed: got "${EAST}"`);
         expect((await say('fence', WEST, { dryRun: true })).at(-1)).toBe(
           `${WEST} would be fenced; nothing was changed.`,
         );
@@ -80,14 +80,14 @@ export function fenceCases(theRing: () => Ring): void {
     );
 
     test(
-      'of a region that does not serve, or said to the region itself, is refused',
+      'is rejected for a non-serving region, or when connected to the region itself',
       async () => {
         await expect(say('fence', 'us-east-2')).rejects.toThrow(
-          `region: got "us-east-2", allowed: ${EAST}, ${WEST}, which serve`,
+          `region: got "us-east-2", allowed: ${EAST}, ${WEST} (the serving regions)`,
         );
         const { address: host, cqlPort: port } = secondNode();
         await expect(say('fence', WEST, { contact: { host, port } })).rejects.toThrow(
-          `the ring node that answers stands in ${WEST}: connect to a region that goes on, by --contact HOST:PORT of one of its ring nodes`,
+          `connected to a Cassandra node in ${WEST}: use --contact HOST:PORT to connect to a region that keeps serving`,
         );
         await expect(say('fence', WEST, { reason: 'x'.repeat(201) })).rejects.toThrow(
           '--reason: got 201 characters, allowed: at most 200',
@@ -97,22 +97,22 @@ export function fenceCases(theRing: () => Ring): void {
     );
 
     test(
-      'stands while its region is gone, is not said twice, and is not lifted before the region is back',
+      'is idempotent, and cannot be lifted while the region is down',
       async () => {
         await theRing().kill(secondNode());
         const lines = await say('fence', WEST, { answer: WEST, reason: 'flooded' });
         expect(lines.slice(6)).toEqual([
           expect.stringMatching(/^us-west-2 is fenced, since 20[\d:.TZ-]+: flooded$/),
-          `The way back, when ${WEST} is there again, in this order:`,
-          `1. all ring nodes of ${WEST} up (picl-idp doctor says so);`,
-          '2. a full repair of each of them, when they were away for more than 3 h (picl-idp ring repair);',
+          `To recover once ${WEST} is available again:`,
+          `1. start all Cassandra nodes in ${WEST} (check with picl-idp doctor);`,
+          '2. repair each of them if they were down for more than 3 h (picl-idp ring repair);',
           `3. picl-idp region unfence ${WEST} --ring ${theRing().file};`,
-          '4. traffic: a small DNS weight first, then all of it.',
+          '4. restore traffic, starting with a small DNS weight.',
         ]);
         expect(await rows()).toEqual([{ region: WEST, fenced: true, reason: 'flooded' }]);
         expect((await say('fence', WEST))[0]).toMatch(/^us-west-2 is fenced already, since .*: flooded$/);
         await expect(say('unfence', WEST, { yes: true })).rejects.toThrow(
-          /^us-west-2 is not back: ring-2 at [\d.]+ gives no sign of life: raise and repair it first$/,
+          /^us-west-2 is still down: no heartbeat from ring-2 at [\d.]+: start and repair its nodes first$/,
         );
         await theRing().start(secondNode());
         await theRing().together();
@@ -121,22 +121,22 @@ export function fenceCases(theRing: () => Ring): void {
     );
 
     test(
-      'is not put around the last region that goes on',
+      'is rejected for the last serving region',
       async () => {
         await expect(say('fence', EAST, { yes: true })).rejects.toThrow(
-          `${WEST} is fenced: unfence it first, at least one region goes on`,
+          `${WEST} is fenced: unfence it first, because one region must keep serving`,
         );
       },
       MS_MAX,
     );
 
     test(
-      'is lifted also when the clock of whoever set it ran ahead',
+      'can be lifted even if it was written with a fast clock',
       async () => {
         await fenceElsewhere(WEST, { aheadMs: 600_000 });
         const lines = await say('unfence', WEST, { yes: true });
-        expect(lines[0]).toBe(`To unfence ${WEST} of ${theRing().description.clusterName} means:`);
-        expect(lines.at(-1)).toBe(`Next: traffic to ${WEST} by a small DNS weight first, then all of it.`);
+        expect(lines[0]).toBe(`Effects of unfencing ${WEST} of ${theRing().description.clusterName}:`);
+        expect(lines.at(-1)).toBe(`Next: restore traffic to ${WEST}, starting with a small DNS weight.`);
         expect(await rows()).toEqual([{ region: WEST, fenced: false, reason: '' }]);
         const json = await say('unfence', WEST, { json: true });
         expect(JSON.parse(json.join(''))).toMatchObject({ region: WEST, outcome: 'already', fenced: false });
@@ -145,7 +145,7 @@ export function fenceCases(theRing: () => Ring): void {
     );
 
     test(
-      'is void when the other region was fenced before, and is lifted with that one',
+      'is inactive if the other region was fenced first, and both are lifted together',
       async () => {
         await say('fence', WEST, { yes: true });
         await fenceElsewhere(EAST, { aheadMs: 0 });
@@ -164,7 +164,7 @@ export function fenceCases(theRing: () => Ring): void {
     );
 
     test(
-      'of a region that was replaced for good does not keep another from being fenced',
+      'on a removed region does not prevent fencing another',
       async () => {
         await fenceElsewhere('eu-west-1', { aheadMs: 0 });
         const json = await say('fence', WEST, { yes: true, json: true });

@@ -1,4 +1,4 @@
-/** Nodes come into a ring with accounts and leave it, and no majority forgets what another one decided. */
+/** Tests that `ring add` and `ring remove` order their steps so that quorums always overlap. */
 
 import { expect, test } from '@jest/globals';
 import type { NodeStatus } from '../../../app/cassandra-node/health/status.ts';
@@ -11,7 +11,7 @@ import { PLAN, simulateRing } from './simulated-ring.ts';
 
 type Replicas = Record<string, number>;
 
-/** A ring that lacks some of the planned nodes, and does what it is told. */
+/** Simulates a cluster that lacks some planned nodes, and records the actions on it. */
 function ringWithout(absent: readonly string[], replicas: { claims: Replicas; rows: Replicas }) {
   const ring = simulateRing();
   const did: string[] = [];
@@ -24,7 +24,7 @@ function ringWithout(absent: readonly string[], replicas: { claims: Replicas; ro
     ]),
   ]);
   const status = async (node: (typeof PLAN.nodes)[number]): Promise<NodeStatus> => {
-    if (gone.has(node.name)) throw new Error('it has no machine yet');
+    if (gone.has(node.name)) throw new Error('it has no instance yet');
     const members = PLAN.nodes.filter(({ name }) => !gone.has(name)).map(({ address }) => address);
     return { ...(await ring.hosts.ask(node, 'status')), members, live: members, keyspaces: ['picl', 'picl_claims'] };
   };
@@ -86,7 +86,7 @@ function ringWithout(absent: readonly string[], replicas: { claims: Replicas; ro
   return { did, context };
 }
 
-test('a newcomer in a region with accounts streams its share, and then the others delete it', async () => {
+test('bootstraps a node in an existing region, then runs cleanup on the others', async () => {
   const { did, context } = ringWithout(['ring-3'], {
     claims: { east: 3, west: 1, middle: 1 },
     rows: { east: 3, west: 1 },
@@ -98,7 +98,7 @@ test('a newcomer in a region with accounts streams its share, and then the other
   ]);
 });
 
-test('a region that comes anew gets one replica after the other, each filled before the next', async () => {
+test("adds a new region's replicas one at a time, with a repair after each", async () => {
   const { did, context } = ringWithout(['ring-1', 'ring-2', 'ring-3'], {
     claims: { west: 1, middle: 1 },
     rows: { west: 1 },
@@ -112,7 +112,7 @@ test('a region that comes anew gets one replica after the other, each filled bef
   ]);
 });
 
-test('a witness has no replicas before it leaves', async () => {
+test("drops a witness's replicas before removing it", async () => {
   const { did, context } = ringWithout([], { claims: { east: 3, west: 1, middle: 1 }, rows: { east: 3, west: 1 } });
   const [witness] = PLAN.nodes.slice(-1);
   if (witness === undefined) throw new RangeError('the plan has no witness');
@@ -120,17 +120,17 @@ test('a witness has no replicas before it leaves', async () => {
   expect(did).toEqual(['claims in {east:3,west:1}', 'ring-5 leaves', 'ring-5 ends']);
 });
 
-test('the only node of a rack stays', async () => {
+test('refuses to remove the only node in a rack', async () => {
   const { did, context } = ringWithout([], { claims: {}, rows: {} });
   const [, only] = PLAN.nodes;
   if (only === undefined) throw new RangeError('the plan has no second node');
   await expect(removeNode(only, context)).rejects.toThrow(
-    'ring-2 is the only node of b, where each row of east has a replica: add another one there before',
+    'ring-2 is the only node in rack b, which holds one replica of east: add another node to that rack first',
   );
   expect(did).toEqual([]);
 });
 
-test('a replica that a stopped run has added is filled before the next one comes', async () => {
+test('repairs a replica from an interrupted run before adding the next', async () => {
   const { did, context } = ringWithout([], { claims: { west: 1, middle: 1, east: 2 }, rows: { west: 1, east: 2 } });
   await addNodes(context);
   expect(did.slice(0, 3)).toEqual(['ring-1 is filled', 'ring-2 is filled', 'ring-3 is filled']);
@@ -139,8 +139,8 @@ test('a replica that a stopped run has added is filled before the next one comes
 
 test.each([
   [false, 'west is not fenced'],
-  [true, 'west is not lost, the others see ring-4'],
-])('a region that runs is not given up (fenced: %s)', async (fenced, why) => {
+  [true, 'west is not lost, because peers see ring-4'],
+])('refuses to remove a region that is up (fenced: %s)', async (fenced, why) => {
   const { did, context } = ringWithout([], { claims: {}, rows: {} });
   const session = { ...context.session, read: async () => [{ region: 'west', fenced, at: 1 }] };
   await expect(removeRegion('west', { ...context, session })).rejects.toThrow(why);

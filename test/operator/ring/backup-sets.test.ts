@@ -1,4 +1,4 @@
-/** Backups of single nodes make nights, which people name as they would write a day. */
+/** Tests grouping snapshots into backup sets, and selecting a set by date. */
 
 import { expect, test } from '@jest/globals';
 import { backupSets, requireEnough, setNamed } from '../../../operator/ring/restore/backup-sets.ts';
@@ -14,18 +14,18 @@ const SETS = backupSets(
 );
 const idsOf = (typed: string) => [...setNamed(SETS, typed).backups.values()].map(({ id }) => id);
 
-test.each(['2026-12-22', ' 2026-12-22 09:02 ', '2026-12-22t09:02:00z'])('"%s" is that night', (typed) =>
+test.each(['2026-12-22', ' 2026-12-22 09:02 ', '2026-12-22t09:02:00z'])('"%s" selects the nightly set', (typed) =>
   expect(idsOf(typed)).toEqual(['22T09:10', '22T09:50', '22T09:02']),
 );
 
-test('a backup by hand takes no node out of the night after it', () =>
+test('a manual snapshot does not split the next nightly set', () =>
   expect(idsOf('2026-12-24T09')).toEqual(['24T09:01', '24T09:20', '24T09:30']));
 
 test.each([
   ['2026-12-24', 'allowed: 2026-12-24T08:40:00Z, 2026-12-24T09:20:00Z'],
   ['yesterday', 'allowed: 2026-12-22T09:02:00Z, 2026-12-23T09:05:00Z, '],
   ['', 'allowed: 2026-12-22'],
-])('"%s" names no one backup', (typed, allowed) =>
+])('rejects "%s" as ambiguous or unknown', (typed, allowed) =>
   expect(() => idsOf(typed)).toThrow(`--backup: got "${typed}", ${allowed}`),
 );
 
@@ -34,16 +34,16 @@ test('a copy with the time of its original does not make the name of the backup 
   expect(sets.map(({ name }) => name)).toEqual(['2026-12-22T09:10:00Z']);
 });
 
-test('a night says until when it lasted, and whose backup failed', () =>
+test('a set reports its last snapshot time and its failed nodes', () =>
   expect(setNamed(SETS, '2026-12-23')).toMatchObject({ until: '2026-12-23T09:40:00Z', failed: ['ring-2'] }));
 
-test('a restore needs a majority of whole racks in each region, and neither a witness nor a node that came later', () => {
+test('requires a majority of complete racks per region, ignoring the witness and newer nodes', () => {
   const backedUp = ['ring-1', 'ring-2', 'ring-4'];
   expect(() => requireEnough(PLAN, { backedUp, without: ['ring-5'] })).not.toThrow();
   expect(() => requireEnough(PLAN, { backedUp, without: ['ring-3'] })).toThrow(
-    'no backup of ring-3 from then, and east',
+    'no snapshot of ring-3, which leaves east',
   );
   expect(() => requireEnough(PLAN, { backedUp: backedUp.slice(0, 2), without: [] })).toThrow(
-    'ring-4 from then, and west',
+    'ring-4, which leaves west',
   );
 });

@@ -1,4 +1,4 @@
-/** `picl-idp ring roll` is interrupted while a ring node is away, and the next run goes on from there. */
+/** Interrupts `picl-idp ring roll` while a real node is down, and resumes it. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,14 +11,14 @@ import { describeRing } from '../../support/ring/describe-ring.ts';
 const MS_MAX = 600_000;
 const INTERRUPTED = 130;
 
-describeRing('a restart of ring nodes', () => {
+describeRing('a rolling restart', () => {
   let ring: Ring;
   beforeAll(async () => {
     ring = await useRing();
   }, RING_WAIT_MS_MAX);
   afterAll(() => ring?.close());
 
-  /** @param until a line that begins like this interrupts the run, as Ctrl-C does. */
+  /** @param until sends SIGINT when an output line starts with this text. */
   async function roll(parameters: readonly string[], until?: string) {
     const program = ['--disable-warning=ExperimentalWarning', 'operator/picl-idp.ts', 'ring', 'roll'];
     const child = spawn(process.execPath, [...program, '--ring', ring.file, '--yes', ...parameters]);
@@ -33,12 +33,12 @@ describeRing('a restart of ring nodes', () => {
   }
 
   test(
-    'that was interrupted is gone on with: the node that was away is awaited, and not restarted again',
+    'resumes by waiting for the restarting node, without restarting it again',
     async () => {
       const since = new Date().toISOString();
       const processOf = async (name: string) => (await ring.status()).nodes.find((one) => one.name === name)?.pid;
       const before = await processOf('ring-1');
-      expect(await roll(['--node', 'ring-1'], 'ring-1: waits:')).toMatchObject({ code: INTERRUPTED });
+      expect(await roll(['--node', 'ring-1'], 'ring-1: waiting:')).toMatchObject({ code: INTERRUPTED });
       const between = await processOf('ring-1');
       expect(between).not.toBe(before);
       const { code, lines } = await roll(['--node', 'ring-4', '--started-before', since]);

@@ -1,11 +1,11 @@
-/** What `picl-idp doctor` says of repairs. */
+/** Tests how `picl-idp doctor` reports overdue repairs. */
 
 import { expect, test } from '@jest/globals';
 import { findRepairs } from '../../../operator/doctor/ring-repairs.ts';
 import { hostsThatAnswer } from '../support/ring-hosts.ts';
 import { PLAN } from './simulated-ring.ts';
 
-test('doctor names nodes whose repair is late, and no others', async () => {
+test('doctor names only the nodes whose repair is overdue', async () => {
   const find = (days: number) =>
     findRepairs({
       ...{ named: 'prod', plan: PLAN },
@@ -16,11 +16,14 @@ test('doctor names nodes whose repair is late, and no others', async () => {
           }),
         }),
     });
-  expect(await find(6)).toMatchObject({ verdict: 'ok', detail: 'each ring node was repaired within the last 7 days' });
+  expect(await find(6)).toMatchObject({
+    verdict: 'ok',
+    detail: 'every Cassandra node was repaired within the last 7 days',
+  });
   expect(await find(7)).toEqual({
     subject: 'ring repairs',
     verdict: 'fault',
     detail: 'not repaired: ring-2 for 7 days',
-    remedy: 'npx picl-idp ring repair prod, before deletions are forgotten after ten days',
+    remedy: 'run npx picl-idp ring repair prod before tombstones expire (ten days)',
   });
 });

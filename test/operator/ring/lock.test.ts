@@ -1,4 +1,4 @@
-/** Of several who want to work on a ring one does, and who goes on after a stop is told what was left. */
+/** Tests the operator lock: mutual exclusion, takeover and resume state. */
 
 import { expect, test } from '@jest/globals';
 import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
@@ -16,7 +16,7 @@ function changed(cql: string, parameters: readonly unknown[], row: Row | undefin
   return row?.['owner'] === seenOwner && row?.['at'] === seenAt ? { owner, runner, work, at } : row;
 }
 
-/** A ring that knows the statements of turns alone. */
+/** Simulates only the CQL statements that the lock uses. */
 function simulateTurns({ hasTable = true, agrees = true } = {}) {
   let row: Row | undefined;
   let now = 1_000_000;
@@ -52,7 +52,7 @@ function simulateTurns({ hasTable = true, agrees = true } = {}) {
   return { options, session, made, now: () => now };
 }
 
-test('the second waits until the first has ended, and is told for whom', async () => {
+test('waits for the release, and reports the holder', async () => {
   const { options } = simulateTurns();
   const first = await acquireLock(options('one'));
   await first?.record('roll:restarting:ring-3');
@@ -62,12 +62,12 @@ test('the second waits until the first has ended, and is told for whom', async (
     void first?.release(true);
   };
   const second = await acquireLock(options('other', { onWaiting }));
-  expect(waits).toEqual(['one works on it: roll:restarting:ring-3']);
+  expect(waits).toEqual(['one holds the lock: roll:restarting:ring-3']);
   expect(second?.previousState).toBeUndefined();
   await second?.release(true);
 });
 
-test('who goes on after a stop is told what was begun', async () => {
+test('passes the resume state to the next holder', async () => {
   const { options } = simulateTurns();
   const first = await acquireLock(options('one'));
   await first?.record('roll:restarting:ring-3');
@@ -77,18 +77,18 @@ test('who goes on after a stop is told what was begun', async () => {
   await second?.release(true);
 });
 
-test('who gives no sign of life is replaced after three minutes, and told so when it comes back', async () => {
+test('takes over after three minutes without a heartbeat, and the old holder fails', async () => {
   const { options, now } = simulateTurns();
   const first = await acquireLock(options('one'));
   const from = now();
   const second = await acquireLock(options('other'));
   expect(now() - from).toBeGreaterThanOrEqual(180_000);
-  await expect(first?.record('add:replicating')).rejects.toThrow('other works on the ring now: run this again');
+  await expect(first?.record('add:replicating')).rejects.toThrow('lost the lock to other: run this command again');
   await first?.release(true).catch(() => undefined);
   await second?.release(true);
 });
 
-test('a ring node that does not know the new table yet is asked again', async () => {
+test('retries until the new table has propagated', async () => {
   const { options, session } = simulateTurns();
   let refusals = 2;
   const decide: RingSession['decide'] = async (cql, parameters) => {
@@ -101,13 +101,13 @@ test('a ring node that does not know the new table yet is asked again', async ()
   await lock?.release(true);
 });
 
-test('a ring node that is just back may answer late', async () => {
+test('retries an update while the cluster is unavailable', async () => {
   const { options, session } = simulateTurns();
   let refusals = 0;
   const open = async () => {
     if (refusals > 0) {
       refusals -= 1;
-      throw new StoreUnavailable('no ring node answers');
+      throw new StoreUnavailable('no Cassandra node responds');
     }
     return session;
   };
@@ -118,7 +118,7 @@ test('a ring node that is just back may answer late', async () => {
   await lock?.release(true);
 });
 
-test('the first ever makes the table, unless nodes disagree about the schema', async () => {
+test('creates the table on first use, unless the nodes disagree on the schema', async () => {
   const fresh = simulateTurns({ hasTable: false });
   await (await acquireLock(fresh.options('one')))?.release(true);
   expect(fresh.made).toEqual([expect.stringContaining('CREATE TABLE IF NOT EXISTS picl_claims.operator_turns')]);
@@ -127,7 +127,7 @@ test('the first ever makes the table, unless nodes disagree about the schema', a
   expect(mixed.made).toEqual([]);
 });
 
-test('a table whose making timed out is asked for again', async () => {
+test('retries a CREATE TABLE that timed out', async () => {
   const { options, session, made } = simulateTurns({ hasTable: false });
   const change = async (cql: string) => {
     await session.change(cql);
@@ -139,7 +139,7 @@ test('a table whose making timed out is asked for again', async () => {
   await lock?.release(true);
 });
 
-test('a dead node, which keeps the schema that it had, holds up no first turn', async () => {
+test('ignores the schema version of a node that is known to be down', async () => {
   const ring = simulateTurns({ hasTable: false, agrees: false });
   const before = ring.now();
   const lock = await acquireLock(ring.options('one', { away: ['10.0.0.2'] }));
@@ -147,7 +147,7 @@ test('a dead node, which keeps the schema that it had, holds up no first turn', 
   await lock?.release(true);
 });
 
-test('a repair between a stop and the next run does not hide what was left', async () => {
+test('preserves the resume state across a repair', async () => {
   const { options } = simulateTurns();
   const stopped = await acquireLock(options('one'));
   await stopped?.record('replace:streaming:ring-2');

@@ -1,4 +1,4 @@
-/** What `picl-idp ring status` says that nodes need, and its page. */
+/** Tests the problems and the table that `picl-idp ring status` prints. */
 
 import { expect, test } from '@jest/globals';
 import { needsOf, type ReportedNode } from '../../../operator/ring/status/needs.ts';
@@ -18,17 +18,17 @@ async function look(
   return { reports, needs: needsOf(reports, { named: 'prod', now: NOW }) };
 }
 
-test('a ring that is well needs nothing', async () => {
+test('reports no problems for a healthy cluster', async () => {
   const { reports, needs } = await look((all) => all.map((one) => ({ ...one, backupAt: NOW - HOUR_MS })));
   expect(needs).toEqual([]);
-  expect([...statusPage(PLAN, { reports, needs, now: NOW })].at(-1)).toBe('No node needs anything.');
+  expect([...statusPage(PLAN, { reports, needs, now: NOW })].at(-1)).toBe('No node needs attention.');
 });
 
 test.each([
-  ['all that were counted', { 'ring-1/0': 7 }, []],
-  ['some of them', { 'ring-1/0': 5 }, ['has missed 2 writes for good']],
-  ['those that were counted before the other node restarted', { 'ring-1/-1': 9 }, ['has missed 7 writes for good']],
-])('a repair has made up for %s', async (_what, hintsMadeUp, left) => {
+  ['all dropped hints', { 'ring-1/0': 7 }, []],
+  ['some dropped hints', { 'ring-1/0': 5 }, ['missed 2 writes that have no hints']],
+  ['only hints dropped before the peer restarted', { 'ring-1/-1': 9 }, ['missed 7 writes that have no hints']],
+])('counts missed writes after a repair that covered %s', async (_what, hintsMadeUp, left) => {
   const changes = [{ hintsNotKept: { '10.0.0.2': 7 } }, { hintsMadeUp }];
   const { needs } = await look((all) =>
     all.map((one, index) => ({ ...one, overview: one.overview && { ...one.overview, ...changes[index] } })),
@@ -36,44 +36,44 @@ test.each([
   expect(needs.map(({ what }) => what)).toEqual(left);
 });
 
-test('each need has the command that ends it', async () => {
+test('suggests a fix for each problem', async () => {
   const { needs } = await look(([first, second, third, fourth, fifth]) => {
     if (!first?.overview || !second?.overview || !third || !fourth?.machine || !fifth?.overview) throw new RangeError();
     return [
       { ...first, overview: { ...first.overview, hintsNotKept: { '10.0.0.2': 7 } } },
       { ...second, overview: { ...second.overview, volumeUsedPercent: 71, certificateDays: 59, repairs: REPAIRED } },
-      { ...third, overview: undefined, machine: undefined, fault: 'it has no machine yet', backupAt: null },
+      { ...third, overview: undefined, machine: undefined, fault: 'it has no instance yet', backupAt: null },
       { ...fourth, machine: { ...fourth.machine, isCurrent: false }, backupAt: NOW - 37 * HOUR_MS },
       { ...fifth, overview: { ...fifth.overview, waitsForRestart: ['cassandra.yaml: num_tokens'] } },
     ];
   });
   expect(needs.map(({ node, what, remedy }) => `${node} ${what}: ${remedy}`)).toEqual([
-    'ring-2 has used 71 % of its volume: docs/runbook.md, A ring volume fills up',
-    'ring-2 has a certificate that ends in 59 days: npx picl-idp keys renew prod',
+    'ring-2 has used 71 % of its volume: docs/runbook.md, Cassandra disk usage is high',
+    'ring-2 has a certificate that expires in 59 days: npx picl-idp keys renew prod',
     'ring-2 was not repaired for 7 days: npx picl-idp ring repair prod',
-    'ring-2 has missed 7 writes for good: npx picl-idp ring repair prod --node ring-2',
-    'ring-3 is not well: it has no machine yet: npx picl-idp cluster init prod raises its machine',
-    'ring-3 has no backup: docs/runbook.md, No backup was made for a day',
-    'ring-4 waits for a newer launch template: npx picl-idp ring roll prod',
-    'ring-4 has no backup of the last 37 hours: docs/runbook.md, No backup was made for a day',
-    'ring-5 waits for a restart, with 1 setting: npx picl-idp ring roll prod',
+    'ring-2 missed 7 writes that have no hints: npx picl-idp ring repair prod --node ring-2',
+    'ring-3 is unhealthy: it has no instance yet: npx picl-idp cluster init prod starts its instance',
+    'ring-3 has no backup: docs/runbook.md, Daily backup is missing',
+    'ring-4 has an outdated launch template: npx picl-idp ring roll prod',
+    'ring-4 has had no backup for 37 hours: docs/runbook.md, Daily backup is missing',
+    'ring-5 needs a restart for 1 setting: npx picl-idp ring roll prod',
   ]);
 });
 
-test('the page has a line for each node, also for one that is down', async () => {
+test('prints a row for every node, including one that is down', async () => {
   const ring = simulateRing();
   ring.stateOf({ name: 'ring-4' }).awayUntil = Number.POSITIVE_INFINITY;
   const reports = await surveyRing(ring.hosts, PLAN.nodes);
   const needs = needsOf(reports, { named: 'prod', now: NOW });
   expect([...statusPage(PLAN, { reports, needs, now: 50 * HOUR_MS })]).toEqual([
-    'test: 4 of 5 ring nodes are well',
-    'node    region  rack  state     Cassandra  up for  disk  hints  repaired  certificates  backup',
-    '------  ------  ----  --------  ---------  ------  ----  -----  --------  ------------  ------',
-    'ring-1  east    a     well      5.0.9      2 days  10 %  none   2 h ago   700 days      -',
-    'ring-2  east    b     well      5.0.9      2 days  10 %  none   2 h ago   700 days      -',
-    'ring-3  east    a     well      5.0.9      2 days  10 %  none   2 h ago   700 days      -',
-    'ring-4  west    a     NOT WELL  ?          ?       ?     ?      ?         ?             -',
-    'ring-5  middle  a     well      5.0.9      2 days  10 %  none   2 h ago   700 days      -',
-    'ring-4 is not well: Cassandra does not answer: docs/runbook.md, A ring node is down',
+    'test: 4 of 5 Cassandra nodes are healthy',
+    'node    region  rack  state      Cassandra  uptime  disk  hints  repaired  certificates  backup',
+    '------  ------  ----  ---------  ---------  ------  ----  -----  --------  ------------  ------',
+    'ring-1  east    a     healthy    5.0.9      2 days  10 %  none   2 h ago   700 days      -',
+    'ring-2  east    b     healthy    5.0.9      2 days  10 %  none   2 h ago   700 days      -',
+    'ring-3  east    a     healthy    5.0.9      2 days  10 %  none   2 h ago   700 days      -',
+    'ring-4  west    a     UNHEALTHY  ?          ?       ?     ?      ?         ?             -',
+    'ring-5  middle  a     healthy    5.0.9      2 days  10 %  none   2 h ago   700 days      -',
+    'ring-4 is unhealthy: Cassandra does not answer: docs/runbook.md, Cassandra node is down',
   ]);
 });

@@ -1,4 +1,4 @@
-/** A ring whose nodes differ in their schema is not changed, and its operator hears which command makes it one. */
+/** Tests the schema agreement check that precedes migrations. */
 
 import { expect, test } from '@jest/globals';
 import { requireOneSchema } from '../../../operator/cluster/one-schema.ts';
@@ -6,7 +6,7 @@ import { PLAN } from './simulated-ring.ts';
 
 const [FIRST, ...OTHERS] = PLAN.nodes.map(({ address }) => address);
 
-/** @param changesAt when the other nodes have the first one's schema, in ms. */
+/** @param changesAt when the nodes reach agreement, in ms. */
 function requireAfter(changesAt: number) {
   let now = 0;
   const clock = {
@@ -22,11 +22,11 @@ function requireAfter(changesAt: number) {
   return requireOneSchema({ read }, { target: { named: 'prod', plan: PLAN }, clock });
 }
 
-test('nodes that agree within seconds have one schema', async () => {
+test('accepts nodes that agree within seconds', async () => {
   await requireAfter(10_000);
 });
 
-test('nodes that go on to differ wait for a restart', () =>
+test('suggests a rolling restart if the disagreement persists', () =>
   expect(requireAfter(Number.POSITIVE_INFINITY)).rejects.toThrow(
-    /^the ring has no one schema after 20000 ms: .+ at a; .+ at b\. Nodes that have not been restarted .+: npx picl-idp ring roll prod, then run this again$/,
+    /^no schema agreement after 20000 ms: .+ at a; .+ at b\. Nodes that have not restarted .+: run npx picl-idp ring roll prod, then try again$/,
   ));

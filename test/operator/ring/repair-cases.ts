@@ -1,4 +1,4 @@
-/** Rows that a ring node missed for good come back to it: by Cassandra's schedule, and by an operator's command. */
+/** Test cases in which scheduled and manual repairs deliver a write that has no hint. */
 
 import { describe, expect, test } from '@jest/globals';
 import { HINT_WINDOW_MS } from '../../../app/cassandra-node/configuration/description.ts';
@@ -15,7 +15,7 @@ const MS_MAX = 300_000;
 const REPAIRED_MS_MAX = 120_000;
 const REGION = 'repair-cases';
 
-/** @param theRing with a node in each of two regions. */
+/** @param theRing returns a cluster with one node in each of two regions. */
 export function repairCases(theRing: () => Ring): void {
   const theNodes = () => {
     const [one, other] = theRing().nodes;
@@ -23,7 +23,7 @@ export function repairCases(theRing: () => Ring): void {
     return { one, other };
   };
 
-  /** Has the first node take a write that nobody keeps for the other one. */
+  /** Writes a row that the second node misses, without storing a hint. */
   async function missed(hour: number): Promise<void> {
     const { one, other } = theNodes();
     await setHintWindow(one, 1);
@@ -36,14 +36,14 @@ export function repairCases(theRing: () => Ring): void {
     await setHintWindow(one, HINT_WINDOW_MS);
   }
 
-  /** What the other node has: it alone answers for its region. */
+  /** Reads from the second node, which is its region's only replica. */
   const found = () =>
     withSession(theRing(), theNodes().other, async (session) =>
       (await session.read('SELECT hour FROM picl.event_hours WHERE region = ?', [REGION])).map(({ hour }) => hour),
     );
 
   test(
-    'a ring node has what was decided repaired in its part of the day, and notes it',
+    'a node runs and records its Paxos repair in its time slot',
     async () => {
       await dailyRepairBy(theNodes().one);
       const repairs = await withSession(theRing(), theNodes().one, (session) =>
@@ -54,13 +54,13 @@ export function repairCases(theRing: () => Ring): void {
     MS_MAX,
   );
 
-  describe('a ring node that missed a write for good', () => {
+  describe('a node that missed a write without a hint', () => {
     test(
-      'has it after the next scheduled repair',
+      'receives it from the next scheduled repair',
       async () => {
         await missed(1);
         expect(await found()).toEqual([]);
-        // Whose turn is first is for Cassandra to say, and either has the row's replicas compared.
+        // Cassandra chooses which node repairs first. Either repair covers the row.
         const all = Object.values(theNodes());
         await Promise.all(all.map((node) => scheduleRepairs(node, '0s')));
         await until('the row', async () => (await found()).length > 0, { msMax: REPAIRED_MS_MAX, everyMs: 500 });
@@ -71,14 +71,14 @@ export function repairCases(theRing: () => Ring): void {
     );
 
     test(
-      'has it after a repair by hand, which goes on where it was stopped',
+      'receives it from a manual repair, which can be resumed',
       async () => {
         await missed(2);
         expect(await found()).not.toContain(2);
         const { other } = theNodes();
         const repair = ['ring', 'repair', '--ring', theRing().file, '--node', other.name];
         const status = async () => (await piclIdp(['ring', 'status', '--ring', theRing().file])).stdout;
-        expect(await status()).toMatch(/has missed \d+ writes/);
+        expect(await status()).toMatch(/missed \d+ writes/);
         const begun = new Date().toISOString();
         const { code, stdout } = await piclIdp(repair);
         expect({ code, last: stdout.trim().split('\n').at(-1) }).toMatchObject({
@@ -86,10 +86,10 @@ export function repairCases(theRing: () => Ring): void {
           last: expect.stringMatching(/: repaired$/),
         });
         expect(await found()).toContain(2);
-        expect(await status()).not.toMatch(/has missed/);
+        expect(await status()).not.toMatch(/missed/);
         const again = await piclIdp([...repair, '--begun', begun]);
-        expect(again.stdout).toContain(`${other.name}: picl: was repaired already`);
-        expect(again.stdout).not.toContain('is repaired');
+        expect(again.stdout).toContain(`${other.name}: picl: already repaired`);
+        expect(again.stdout).not.toContain(': repairing\n');
       },
       MS_MAX,
     );

@@ -1,4 +1,4 @@
-/** A repair by hand goes from node to node, waits for those that are away, and goes on after a stop. */
+/** Tests the order, retries and resumption of manual repairs. */
 
 import { expect, test } from '@jest/globals';
 import type { NodeAnswer } from '../../../app/cassandra-node/commands/table.ts';
@@ -21,13 +21,13 @@ type Row = Readonly<Record<string, unknown>>;
 interface RepairCase {
   readonly only?: string;
   readonly since?: number;
-  /** Of a release that does not say when Cassandra started. */
+  /** Simulates a release that does not report Cassandra's start time. */
   readonly isOlder?: boolean;
-  /** How repairs stand, one look after the other; done from then on. */
+  /** The repair states of successive polls. Later polls return `done`. */
   readonly looks?: readonly Partial<NodeAnswer<'repair-look'>>[];
-  /** What each node sees, one look after the other. */
+  /** The live nodes of successive polls. */
   readonly live?: readonly (readonly string[])[];
-  /** Rows of repairs that the ring remembers. */
+  /** Rows of Cassandra's repair history. */
   readonly repairs?: readonly Row[];
 }
 
@@ -74,11 +74,11 @@ async function repairing({ only, since, isOlder = false, looks = [], live = [], 
   return { told, asked, noted, error };
 }
 
-/** A part of a repair that the first node led. */
+/** A history row of a repair that the first node coordinated. */
 const PART = { table_name: 'accounts', parent_id: 'a', coordinator: '198.18.1.1' };
 const BY_HAND = { repairPaxos: 'true', paxosOnly: 'false', primaryRange: 'true' };
 
-test('each node repairs its share, one keyspace after the other, claims first', async () => {
+test("repairs each node's primary ranges by keyspace, claims first", async () => {
   const { asked, noted } = await repairing({});
   expect(asked).toEqual([
     ...['ring-1 picl_claims primary', 'ring-1 picl primary', 'ring-1 system_auth primary'],
@@ -87,48 +87,54 @@ test('each node repairs its share, one keyspace after the other, claims first', 
   expect(noted).toEqual(['ring-1', 'ring-2']);
 });
 
-test('of one node all rows are repaired', async () =>
+test('repairs all ranges of a single node', async () =>
   expect(await repairing({ only: 'ring-2' })).toMatchObject({
     asked: ['ring-2 picl_claims own', 'ring-2 picl own', 'ring-2 system_auth own'],
     noted: ['ring-2'],
   }));
 
-test('a node that is away is waited for, and named', async () => {
+test('waits for and names a node that is down', async () => {
   const { told } = await repairing({ only: 'ring-1', live: [['198.18.1.1']] });
   expect(told.slice(0, 2)).toEqual(['ring-1 waiting ring-1 does not see ring-2 up', 'ring-1 picl_claims begun']);
 });
 
 test.each([
-  [{ state: 'failed', said: 'a replica is away' }, 'picl_claims of ring-1 is not repaired: a replica is away'],
-  [{ state: 'unknown', startedAt: 2 }, 'picl_claims of ring-1 is not repaired: Cassandra has started again meanwhile'],
-  // Another repair has its number by now.
-  [{ state: 'done', startedAt: 2 }, 'picl_claims of ring-1 is not repaired: Cassandra has started again meanwhile'],
-] as const)('a repair that ends as %j ends the command, and is not noted', async (ends, message) =>
+  [{ state: 'failed', said: 'a replica is down' }, 'the repair of picl_claims on ring-1 failed: a replica is down'],
+  [
+    { state: 'unknown', startedAt: 2 },
+    'the repair of picl_claims on ring-1 failed: Cassandra restarted during the repair',
+  ],
+  // After the restart, the number refers to a different repair.
+  [
+    { state: 'done', startedAt: 2 },
+    'the repair of picl_claims on ring-1 failed: Cassandra restarted during the repair',
+  ],
+] as const)('fails without recording a repair whose state is %j', async (ends, message) =>
   expect(await repairing({ looks: [ends, ends, ends] })).toMatchObject({ error: message, noted: [] }),
 );
 
-test('a repair that fails once is tried again, and says why without its ranges', async () => {
+test('retries a failed repair, and prints the reason without token ranges', async () => {
   const said = 'Repair session 1 for range [(-9,-3], (4,8]] failed with error TIMEOUT';
   const { told, error, noted } = await repairing({ only: 'ring-1', looks: [{ state: 'failed', said }] });
   expect({ error, noted }).toEqual({ error: undefined, noted: ['ring-1'] });
-  expect(told[1]).toBe('ring-1 picl_claims waiting it is tried again: Repair session 1 failed with error TIMEOUT');
+  expect(told[1]).toBe('ring-1 picl_claims waiting retrying: Repair session 1 failed with error TIMEOUT');
 });
 
-test('nodes of an older release are repaired too, and a repair that they do not know is lost', async () => {
+test('supports older releases, treating an unknown repair as lost', async () => {
   expect(await repairing({ isOlder: true })).toMatchObject({ error: undefined });
-  expect((await repairing({ isOlder: true, looks: [{ state: 'unknown' }] })).error).toContain('has started again');
+  expect((await repairing({ isOlder: true, looks: [{ state: 'unknown' }] })).error).toContain('Cassandra restarted');
 });
 
-test('a repair that Cassandra has not yet taken up is waited for', async () =>
+test('waits for a queued repair', async () =>
   expect(await repairing({ only: 'ring-1', looks: [{ state: 'unknown' }, { state: 'running' }] })).toMatchObject({
     error: undefined,
     noted: ['ring-1'],
   }));
 
-test('what was repaired by hand since is left out, and what failed or was scheduled is not', async () => {
+test('skips finished manual repairs when resuming, but not failed or scheduled ones', async () => {
   const done = { finished_at: new Date(), exception_message: null, options: BY_HAND };
   const again = async (row: Row) => (await repairing({ since: 1, repairs: [row] })).asked.length;
   expect(await again(done)).toBe(3);
-  expect(await again({ ...done, exception_message: 'a replica is away' })).toBe(6);
+  expect(await again({ ...done, exception_message: 'a replica is down' })).toBe(6);
   expect(await again({ ...done, options: { ...BY_HAND, repairPaxos: 'false' } })).toBe(6);
 });

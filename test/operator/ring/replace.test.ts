@@ -1,4 +1,4 @@
-/** A node without rows takes those of the others, which compared them before; a stopped run is gone on with. */
+/** Tests the steps of `ring replace` and its resumption. */
 
 import { expect, test } from '@jest/globals';
 import type { Admission } from '../../../app/cassandra-node/configuration/admit.ts';
@@ -10,16 +10,16 @@ import { PLAN, simulateRing } from './simulated-ring.ts';
 const [, NODE] = PLAN.nodes;
 
 interface Lost {
-  /** What its volume has; undefined when its machine cannot say. */
+  /** The volume's state, or undefined if the instance does not respond. */
   volume: Admission | undefined;
   newVolume?: boolean;
-  /** What the run before had recorded. */
+  /** The previous run's resume state. */
   left?: string;
-  /** Names of others that are away. */
+  /** Names of peers that are down. */
   away?: readonly string[];
 }
 
-/** @returns what was done, in its order, and why it ended. */
+/** @returns the actions in order, the outcome and the recorded states. */
 async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
   if (NODE === undefined) throw new RangeError('the plan has no second node');
   const ring = simulateRing();
@@ -29,7 +29,7 @@ async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
   const lose = () => Object.assign(ring.stateOf(NODE), { awayUntil: Number.POSITIVE_INFINITY });
   if (volume !== 'has-rows') lose();
   const admit: RingHosts['admit'] = async (_node, mode) => {
-    if (held === undefined) throw new Error('its machine does not answer');
+    if (held === undefined) throw new Error('the instance is not responding');
     if (held !== 'empty' || mode === undefined) return held;
     did.push(`admit as ${mode}`);
     held = 'has-rows';
@@ -73,7 +73,7 @@ async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
   return { did, ended, recorded };
 }
 
-test('the others compare their rows first; what was written while it streamed comes last', async () => {
+test('repairs the peers, streams, then repairs the node', async () => {
   expect(await replace({ volume: 'empty' })).toEqual({
     did: [
       ...['repair own of ring-1 without it', 'repair own of ring-3 without it'],
@@ -95,34 +95,31 @@ test.each(['replace:streaming:ring-2', 'ring replace ring-2: takes its rows'])(
 test.each([
   ['empty', false, 'repair own of ring-1 without it'],
   [undefined, true, 'new volume'],
-] as const)(
-  'the record of a stopped run does not count when the volume is %s again',
-  async (volume, newVolume, first) => {
-    const { did, ended } = await replace({
-      volume,
-      newVolume,
-      left: 'replace:post-repair:ring-2',
-    });
-    expect({ first: did[0], last: did.slice(-2), ended }).toEqual({
-      first,
-      last: ['admit as replace', 'repair own of ring-2'],
-      ended: 'done',
-    });
-  },
-);
+] as const)('ignores the resume state if the volume is %s again', async (volume, newVolume, first) => {
+  const { did, ended } = await replace({
+    volume,
+    newVolume,
+    left: 'replace:post-repair:ring-2',
+  });
+  expect({ first: did[0], last: did.slice(-2), ended }).toEqual({
+    first,
+    last: ['admit as replace', 'repair own of ring-2'],
+    ended: 'done',
+  });
+});
 
 test.each([
-  ['has its rows', 'has-rows', 'ring-2 has its rows; --new-volume gives it an empty one all the same'],
+  ['has data', 'has-rows', 'ring-2 still has data; pass --new-volume to replace the volume anyway'],
   [
-    'does not answer',
+    'does not respond',
     undefined,
-    'nobody can look at the volume of ring-2: its machine does not answer; --new-volume gives it an empty one all the same',
+    'cannot inspect the volume of ring-2: the instance is not responding; pass --new-volume to replace the volume anyway',
   ],
-] as const)('a node that %s keeps its volume, unless it is to have a new one', async (_what, volume, why) => {
+] as const)('requires --new-volume for a node that %s', async (_what, volume, why) => {
   expect(await replace({ volume })).toEqual({ did: [], ended: why, recorded: [] });
   const { did, ended } = await replace({ volume, newVolume: true });
   expect(ended).toBe('done');
-  // Compared when it takes no writes any more.
+  // The repair runs only after the node has stopped accepting writes.
   expect(did.slice(0, 4)).toEqual([
     'new volume',
     'repair own of ring-1 without it',
@@ -131,10 +128,10 @@ test.each([
   ]);
 });
 
-test('nothing is begun while another node is away', async () => {
+test('does nothing while another node is down', async () => {
   const { did, ended } = await replace({ volume: 'empty', away: ['ring-3'] });
   expect(did).toEqual([]);
   expect(ended).toMatch(
-    /^the rows of ring-2 are with the others, and these must be well: .*ring-3: Cassandra does not/,
+    /^the other nodes must supply the data of ring-2, but some are unhealthy: .*ring-3: Cassandra does not/,
   );
 });

@@ -1,4 +1,4 @@
-/** What the journal says of a restored account is done to it: in any order, and however often. */
+/** Tests that journal replay is idempotent and independent of order. */
 
 import { beforeEach, expect, test } from '@jest/globals';
 import type { JournalEntry } from '../../../app/storage/journal/entries.ts';
@@ -32,7 +32,7 @@ async function replayed(...entries: readonly object[]) {
   return { did, told, before, account, leastAtServices: (await store.findUser(user)).user?.generation };
 }
 
-test('a password that was replaced since is dead, its keys stay, and token servers refuse what it had signed', async () => {
+test('disables a replaced password, keeps the keys, and revokes its credentials at token servers', async () => {
   const { did, before, account, leastAtServices } = await replayed(
     { kind: 'reset', generation: BIRTH + 9 },
     { kind: 'passwordChange', generation: BIRTH + 5 },
@@ -42,7 +42,7 @@ test('a password that was replaced since is dead, its keys stay, and token serve
   expect(leastAtServices).toBe(BigInt(BIRTH + 8));
 });
 
-test('the password that the backup has stays, and so does an account whose neighbour left', async () => {
+test("keeps a current password, and ignores another account's deletion", async () => {
   const { before, account } = await replayed(
     { kind: 'reset', generation: BIRTH },
     { kind: 'delete', uid: 'cd'.repeat(16) },
@@ -50,7 +50,7 @@ test('the password that the backup has stays, and so does an account whose neigh
   expect(account).toEqual(before);
 });
 
-test('an account that was deleted since is gone, at token servers too, whatever comes after', async () =>
+test('reapplies a deletion, including at token servers, regardless of later entries', async () =>
   expect(await replayed({ kind: 'delete' }, { kind: 'verified' }, { kind: 'delete' })).toMatchObject({
     did: ['deleted', undefined, undefined],
     told: ['delete'],
@@ -58,5 +58,5 @@ test('an account that was deleted since is gone, at token servers too, whatever 
     leastAtServices: 2n ** 63n - 1n,
   }));
 
-test('an address that was verified since stays so', async () =>
+test('reapplies an email verification', async () =>
   expect(await replayed({ kind: 'verified' })).toMatchObject({ did: ['verified'], account: { verified: true } }));

@@ -1,4 +1,7 @@
-/** A real ring goes back to its backups, and its files are brought to its version. `npm run prove` does the first with services and a witness. */
+/**
+ * Test cases for restoring and upgrading a real cluster. `npm run prove` also tests a restore with services and a
+ * witness.
+ */
 
 import { expect, test } from '@jest/globals';
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
@@ -19,7 +22,7 @@ export function restoreCases(theRing: () => Ring): void {
     withRetries(() => withStore(ringFileTarget(theRing().file, { contact: undefined }), 'us-east-1', use));
 
   test(
-    'a restored ring has what was lost by mistake, and neither sessions nor an account that was deleted in its last second',
+    'a restore recovers lost data, but not sessions or an account deleted just before it',
     async () => {
       const [lost, deleted] = [accountOf(1), accountOf(2)];
       const session = sessionOf(1, lost);
@@ -41,7 +44,7 @@ export function restoreCases(theRing: () => Ring): void {
       });
       const { code, stdout, stderr } = await ring(...restore, '--though-unrecorded');
       expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-      // Services had no rights until then.
+      // Permissions are granted only after the journal replay.
       expect(stdout).toMatch(/accounts deleted: 1,.*rights of roles/s);
       await inStore(async (store) => {
         expect(await store.sealedAccountByUid(lost.uid, ASKER)).toEqual(lost);
@@ -53,11 +56,11 @@ export function restoreCases(theRing: () => Ring): void {
   );
 
   test(
-    'an upgrade has each node rewrite its files',
+    'an upgrade rewrites the SSTables of every node',
     async () => {
       const { code, stdout, stderr } = await ring('upgrade');
       expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-      expect(stdout.match(/rewrites the files of older versions: done/g)).toHaveLength(2);
+      expect(stdout.match(/upgrade the SSTables of ring-\d: done/g)).toHaveLength(2);
     },
     MS_MAX,
   );

@@ -1,4 +1,4 @@
-/** A restore is stopped at any of its steps, and goes on; no node of before ever meets a restored one. */
+/** Tests that a restore resumes from any step, and that old and restored nodes never run together. */
 
 import { expect, test } from '@jest/globals';
 import { CommandUnknown, type RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
@@ -92,7 +92,7 @@ const WHOLE = [
   ...each('end', 5),
 ];
 
-test('all have their volumes before one starts, and the witness begins empty; the same night a second time is no less', async () => {
+test('switches all volumes before starting a node, rebuilds the witness, and can be repeated', async () => {
   const { did, restore } = simulateVolumes();
   await restore('monday');
   await restore('monday');
@@ -100,7 +100,7 @@ test('all have their volumes before one starts, and the witness begins empty; th
 });
 
 test.each(WHOLE.flatMap((step, deeds) => ['monday', 'sunday'].map((night) => ({ step, deeds, night }))))(
-  'monday, stopped before $step, and then $night: all nodes end with that night',
+  'after an interruption before $step, restoring $night leaves all nodes on that backup',
   async ({ deeds, night }) => {
     const { did, volumes, restore } = simulateVolumes();
     await expect(restore('monday', { deeds })).rejects.toThrow('stopped');
@@ -111,7 +111,7 @@ test.each(WHOLE.flatMap((step, deeds) => ['monday', 'sunday'].map((night) => ({ 
   },
 );
 
-test('a run that was stopped when one region had its backups does not need that region to say its last events', async () => {
+test('resumes without querying a region that already has its restored volumes', async () => {
   const { did, restore } = simulateVolumes();
   await expect(restore('monday', { deeds: WHOLE.indexOf('volume ring-4') })).rejects.toThrow('stopped');
   await restore('monday');
@@ -138,14 +138,14 @@ test('if any volume cannot be created, the cluster keeps serving and each failur
   expect(did).toEqual([]);
 });
 
-test('nobody else opens a ring that is half restored', async () => {
+test('prevents other commands from reopening a half-restored cluster', async () => {
   const { context, restore } = simulateVolumes();
   await refuseHalfRestored(context.hosts, PLAN.nodes);
   await expect(restore('monday', { deeds: WHOLE.indexOf('open 5') })).rejects.toThrow('stopped');
-  await expect(refuseHalfRestored(context.hosts, PLAN.nodes)).rejects.toThrow('the ring is half restored');
+  await expect(refuseHalfRestored(context.hosts, PLAN.nodes)).rejects.toThrow('the cluster is half restored');
 });
 
-test('a node that came after the backup stays out, and one that left since is asked for', async () => {
+test('leaves out a node added after the backup, and requires one removed since', async () => {
   const then = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4'];
   const { did, warnings, restore } = simulateVolumes({ members: then });
   await restore('monday');
@@ -155,17 +155,17 @@ test('a node that came after the backup stays out, and one that left since is as
   );
 });
 
-test('nodes of a release that would serve from a backup at once keep their volumes', async () => {
+test('changes no volume if the release would serve from a backup immediately', async () => {
   const { did, context, restore } = simulateVolumes();
   context.hosts.ask = () => Promise.reject(new CommandUnknown('older'));
-  await expect(restore('monday')).rejects.toThrow('would serve from a backup at once');
+  await expect(restore('monday')).rejects.toThrow('would serve from a backup immediately');
   expect(did).toEqual([]);
 });
 
 test.each([
-  [10, 'the backup is not of a member of the last 9 days'],
-  [1, 'the whole ring was restored after this backup'],
-])('one node does not go back by %i days to rows that the ring has given up', async (days, why) => {
+  [10, 'the backup is not of a node that was up in the last 9 days'],
+  [1, 'this backup predates a full-cluster restore'],
+])('rejects a %i-day-old node backup that would resurrect deleted data', async (days, why) => {
   const { did, context, restore } = simulateVolumes();
   await restore('monday');
   const backup = { id: 'sunday', at: context.clock.now() - days * DAY_MS };
@@ -175,18 +175,18 @@ test.each([
   expect(did).toEqual(WHOLE);
 });
 
-test('one node keeps its volume while the others cannot tell whose a backup is', async () => {
+test("keeps a node's volume if its peers do not report host IDs", async () => {
   const { did, context } = simulateVolumes();
   const restoring = restoreNode(
     PLAN.nodes[1] as PlannedNode,
     { id: 'sunday', at: 0 },
     context as unknown as OperationContext,
   );
-  await expect(restoring).rejects.toThrow('cannot tell whose a backup is');
+  await expect(restoring).rejects.toThrow("cannot verify the backup's host ID");
   expect(did).toEqual([]);
 });
 
-test('a backup from before a node was removed and added again never meets the ring', async () => {
+test('rejects a backup from before the node was removed and added again', async () => {
   const { context, volumes } = simulateVolumes();
   Object.assign(volumes[1] ?? {}, { backup: 'sunday', stage: 'restore-node' });
   const node = PLAN.nodes[1] as PlannedNode;
@@ -197,13 +197,13 @@ test('a backup from before a node was removed and added again never meets the ri
     'restore-look': (asked) => ask(asked, 'restore-look'),
   });
   const restoring = restoreNode(node, { id: 'sunday', at: 0 }, { ...context, hosts } as unknown as OperationContext);
-  await expect(restoring).rejects.toThrow('the backup is of a node that has left the ring since');
+  await expect(restoring).rejects.toThrow('the backup is of a node that has since left the cluster');
 });
 
 test.each([
   ['was empty', 0],
   ['had been down for ten days', 10 * DAY_MS],
-])('the backup of a node that %s is not started on', async (_how, memberAt) => {
+])('discards the backup of a node that %s', async (_how, memberAt) => {
   const { did, volumes, restore } = simulateVolumes({ members: ['10.0.0.1', '10.0.0.2', '10.0.0.4'] });
   Object.assign(volumes[2] ?? {}, { memberAt });
   await restore('monday');
@@ -211,14 +211,14 @@ test.each([
   expect(volumes[2]).toMatchObject({ backup: null, rows: '' });
 });
 
-test('a ring that was opened, and not told that its restore has ended, is closed before the next one', async () => {
+test('closes a cluster that an unfinished restore had reopened', async () => {
   const { did, restore } = simulateVolumes();
   await expect(restore('monday', { deeds: WHOLE.indexOf('end ring-1') })).rejects.toThrow('stopped');
   await restore('sunday');
   expect(did.slice(-WHOLE.length)).toEqual(WHOLE);
 });
 
-test('of each table somebody has decided whether it outlives a restore', () => {
+test('every table is explicitly either kept or truncated by a restore', () => {
   const made = MIGRATIONS.flatMap(({ statements }) => statements).flatMap(
     (cql) => /^CREATE TABLE IF NOT EXISTS picl\.(\w+)/.exec(cql)?.[1] ?? [],
   );

@@ -1,4 +1,4 @@
-/** `picl-idp ring` on a ring of two nodes: what it shows, how it restarts them, and its shell. */
+/** Test cases for `ring cql`, `ring status` and `ring roll` on a two-node cluster. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,7 +22,7 @@ export function ringCases(theRing: () => Ring): void {
 
   describe('ring cql', () => {
     test(
-      'runs what comes through a pipe, up to the first fault',
+      'runs piped statements until the first error',
       async () => {
         const { code, stdout, stderr } = await piped(theRing(), [
           "CREATE ROLE carol WITH PASSWORD = 'a;''b';",
@@ -39,7 +39,7 @@ export function ringCases(theRing: () => Ring): void {
     );
 
     test(
-      'answers programs by a line for each row',
+      'prints one JSON line per row',
       async () => {
         const statement =
           "SELECT keyspace_name, durable_writes FROM system_schema.keyspaces WHERE keyspace_name = 'picl'";
@@ -60,28 +60,28 @@ export function ringCases(theRing: () => Ring): void {
         expect(stdout).toMatch(/: restarted ring-1, ring-2\n$/);
         const after = await startTimes();
         expect(after.map((at: number, index: number) => at > before[index])).toEqual([true, true]);
-        expect((await ring('status')).stdout).toMatch(/: 2 of 2 ring nodes are well\n/);
+        expect((await ring('status')).stdout).toMatch(/: 2 of 2 Cassandra nodes are healthy\n/);
       },
       RING_WAIT_MS_MAX,
     );
 
     test(
-      'a node that is down is shown, and the other one not restarted',
+      'reports a node that is down, and refuses to restart the other',
       async () => {
         const [, second] = theRing().nodes;
         if (second === undefined) throw new RangeError('the ring has one node');
         await theRing().stop(second);
         const status = await ring('status');
         expect(status.code).toBe(1);
-        expect(status.stdout).toMatch(/: 1 of 2 ring nodes are well\n/);
+        expect(status.stdout).toMatch(/: 1 of 2 Cassandra nodes are healthy\n/);
         expect(status.stdout).toContain(
-          'ring-2 is not well: its process does not run: npx picl-idp cluster init --ring',
+          'ring-2 is unhealthy: its process is not running: npx picl-idp cluster init --ring',
         );
         const { code, stderr } = await ring('roll', '--node', 'ring-1', '--yes');
         expect({ code, stderr }).toEqual({
           code: 1,
           stderr: expect.stringContaining(
-            'picl-idp: no node is restarted while another one is not well: ring-2: its process does not run; mend that',
+            'picl-idp: cannot restart a node while another is unhealthy: ring-2: its process is not running; fix it',
           ),
         });
         await theRing().start(second);

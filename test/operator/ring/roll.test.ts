@@ -1,4 +1,4 @@
-/** Ring nodes that wait for a restart get it one by one, whoever is stopped, and never while another one is away. */
+/** Tests node selection, ordering, health checks and resumption in a rolling restart. */
 
 import { expect, test } from '@jest/globals';
 import { CommandUnknown, type RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
@@ -16,7 +16,7 @@ async function roll({ hosts, clock }: Simulated, selection: RollWish = {}, lock?
   return { restarted, progress };
 }
 
-/** A turn that nobody else wants. */
+/** A fake, uncontended lock. */
 function turnAfter(left: string | undefined) {
   const begun: string[] = [];
   const begin = async (work: string) => {
@@ -25,25 +25,25 @@ function turnAfter(left: string | undefined) {
   return { previousState: left, record: begin, release: async () => undefined, begun };
 }
 
-test('nodes with an older template or settings that wait are restarted, the witness first, and no other', async () => {
+test('restarts only nodes with pending changes, the witness first', async () => {
   const ring = simulateRing();
   ring.stateOf({ name: 'ring-2' }).isCurrent = false;
   ring.stateOf({ name: 'ring-5' }).waitsForRestart = ['cassandra.yaml: num_tokens'];
   const { restarted, progress } = await roll(ring);
   expect(restarted).toEqual(['ring-5', 'ring-2']);
   expect(progress.filter(({ state }) => state !== 'waiting')).toEqual([
-    { node: 'ring-5', state: 'begun', detail: 'settings wait: cassandra.yaml: num_tokens' },
+    { node: 'ring-5', state: 'begun', detail: 'pending settings: cassandra.yaml: num_tokens' },
     { node: 'ring-5', state: 'done', seconds: AWAY_MS / 1000 },
     { node: 'ring-1', state: 'needs nothing' },
     { node: 'ring-3', state: 'needs nothing' },
-    { node: 'ring-2', state: 'begun', detail: 'a newer launch template waits' },
+    { node: 'ring-2', state: 'begun', detail: 'the launch template changed' },
     { node: 'ring-2', state: 'done', seconds: AWAY_MS / 1000 },
     { node: 'ring-4', state: 'needs nothing' },
   ]);
   expect((await roll(ring)).restarted).toEqual([]);
 });
 
-test('all of them go rack by rack, one at a time, and each has what it missed before the next one', async () => {
+test('restarts one node at a time by rack, and waits for its hints', async () => {
   const ring = simulateRing();
   const begunAt = ring.clock.now();
   const { restarted } = await roll(ring, { startedBefore: begunAt });
@@ -52,7 +52,7 @@ test('all of them go rack by rack, one at a time, and each has what it missed be
   expect(ring.clock.now() - begunAt).toBeGreaterThanOrEqual(2 * AWAY_MS * PLAN.nodes.length);
 });
 
-test('a run that was stopped goes on with those that started before the first one', async () => {
+test('resumes with the nodes that have not restarted yet', async () => {
   const ring = simulateRing();
   const selection = { startedBefore: ring.clock.now() };
   const { renew } = ring.hosts;
@@ -70,23 +70,23 @@ test('a run that was stopped goes on with those that started before the first on
   expect(ring.awayMax()).toBe(1);
 });
 
-test('nothing is restarted while another node is away', async () => {
+test('restarts nothing while another node is down', async () => {
   const ring = simulateRing();
   ring.stateOf({ name: 'ring-3' }).awayUntil = Number.POSITIVE_INFINITY;
   await expect(roll(ring, { node: 'ring-4', startedBefore: ring.clock.now() })).rejects.toThrow(
-    'no node is restarted while another one is not well: ring-3: Cassandra does not answer; mend that, then run this again',
+    'cannot restart a node while another is unhealthy: ring-3: Cassandra does not answer; fix it, then run this command again',
   );
   expect(ring.renewed).toEqual([]);
 });
 
-test('the one that is away may be restarted itself', async () => {
+test('can restart the unhealthy node itself', async () => {
   const ring = simulateRing();
   ring.stateOf({ name: 'ring-3' }).awayUntil = Number.POSITIVE_INFINITY;
   const selection = { node: 'ring-3', startedBefore: ring.clock.now() };
   expect((await roll(ring, selection, turnAfter('roll:restarting:ring-3'))).restarted).toEqual(['ring-3']);
 });
 
-test('nodes of an older release, which tell their status alone, are restarted all the same', async () => {
+test('restarts nodes whose release lacks the overview command', async () => {
   const ring = simulateRing();
   const hosts: RingHosts = {
     ...ring.hosts,
@@ -100,13 +100,13 @@ test('nodes of an older release, which tell their status alone, are restarted al
   expect(ring.awayMax()).toBe(1);
 });
 
-test('a node without a machine only needs one', async () => {
+test('starts a node that has no instance', async () => {
   const ring = simulateRing();
   const { machine } = ring.hosts;
   const hosts = {
     ...ring.hosts,
     machine: async (node: Parameters<typeof machine>[0]) => {
-      if (node.name === 'ring-4' && raised === 0) throw new Error('it has no machine yet');
+      if (node.name === 'ring-4' && raised === 0) throw new Error('it has no instance yet');
       return machine(node);
     },
     raise: async () => {
@@ -119,7 +119,7 @@ test('a node without a machine only needs one', async () => {
   expect({ raised, renewed: ring.renewed }).toEqual({ raised: 1, renewed: [] });
 });
 
-test('a node that does not say what it needs is not passed over', async () => {
+test('fails instead of skipping a node that cannot be queried', async () => {
   const ring = simulateRing();
   const hosts = { ...ring.hosts, machine: () => Promise.reject(new Error('Rate exceeded')) };
   const plan = { ...PLAN, nodes: PLAN.nodes.slice(0, 1) };
@@ -127,7 +127,7 @@ test('a node that does not say what it needs is not passed over', async () => {
   await expect(rollRing(context)).rejects.toThrow('ring-1: Rate exceeded');
 });
 
-test('a node that nobody planned is refused', async () => {
+test('rejects an unknown node name', async () => {
   await expect(roll(simulateRing(), { node: 'ring-9' })).rejects.toThrow(
     '--node: got "ring-9", allowed: ring-1, ring-2, ring-3, ring-4, ring-5',
   );

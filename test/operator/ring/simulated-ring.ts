@@ -1,4 +1,4 @@
-/** A ring whose nodes restart in no time of ours: for commands that wait for them. */
+/** A simulated Cassandra cluster with a fake clock, for testing commands that wait for nodes. */
 
 import type { NodeOverview } from '../../../app/cassandra-node/commands/overview.ts';
 import type { NodeStatus } from '../../../app/cassandra-node/health/status.ts';
@@ -10,7 +10,7 @@ const place = (number: number, dataCentre: string, rack: string): PlannedNode =>
   ...{ cqlPort: 9042, seed: true },
 });
 
-/** Two regions, of which one has two nodes in a rack, and a witness. */
+/** Two serving regions and a witness. One rack has two nodes. */
 export const PLAN: RingPlan = {
   name: 'test',
   dataCentres: [
@@ -24,17 +24,17 @@ export const PLAN: RingPlan = {
   ],
 };
 
-/** How long a node is away when its machine is renewed, in ms. */
+/** A node's downtime when its instance is replaced. */
 export const AWAY_MS = 60_000;
 
 interface SimulatedNode {
   isCurrent: boolean;
   waitsForRestart: readonly string[];
-  /** Until then it does not answer. */
+  /** The node is down until this time. */
   awayUntil: number;
   startedAt: number;
   machine: number;
-  /** Until then others hold writes for it. */
+  /** Peers have hints for the node until this time. */
   missesUntil: number;
 }
 
@@ -59,7 +59,7 @@ export function simulateRing() {
   };
   const isUp = (node: PlannedNode) => stateOf(node).awayUntil <= now;
   const renewed: string[] = [];
-  /** The most nodes that were ever away at once. */
+  /** The highest number of nodes that were down at the same time. */
   let awayMax = 0;
 
   const statusOf = async (node: PlannedNode): Promise<NodeStatus> => {

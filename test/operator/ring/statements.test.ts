@@ -1,24 +1,29 @@
-/** Text is cut into statements at semicolons that end one, and at no other. */
+/** Tests splitting text into CQL statements. */
 
 import { expect, test } from '@jest/globals';
 import { cutStatements } from '../../../operator/ring/cql/statements.ts';
 
 test.each([
-  ['two in a line', 'SELECT 1; SELECT 2;', ['SELECT 1', 'SELECT 2'], ''],
-  ['one of several lines', 'SELECT *\n  FROM picl.fences\n;\n', ['SELECT *\n  FROM picl.fences'], ''],
-  ['one that goes on', "SELECT 1; INSERT INTO a (b) VALUES ('x;", ['SELECT 1'], " INSERT INTO a (b) VALUES ('x;"],
-  ['a quote within quotes', "ALTER ROLE a WITH PASSWORD = 'it''s;';", ["ALTER ROLE a WITH PASSWORD = 'it''s;'"], ''],
-  ['a name in quotes', 'DROP ROLE "a;b";', ['DROP ROLE "a;b"'], ''],
-  ['text between dollars', 'SELECT $$ a;b $$;', ['SELECT $$ a;b $$'], ''],
+  ['two statements on one line', 'SELECT 1; SELECT 2;', ['SELECT 1', 'SELECT 2'], ''],
+  ['a multi-line statement', 'SELECT *\n  FROM picl.fences\n;\n', ['SELECT *\n  FROM picl.fences'], ''],
+  [
+    'an incomplete statement',
+    "SELECT 1; INSERT INTO a (b) VALUES ('x;",
+    ['SELECT 1'],
+    " INSERT INTO a (b) VALUES ('x;",
+  ],
+  ['an escaped quote', "ALTER ROLE a WITH PASSWORD = 'it''s;';", ["ALTER ROLE a WITH PASSWORD = 'it''s;'"], ''],
+  ['a quoted identifier', 'DROP ROLE "a;b";', ['DROP ROLE "a;b"'], ''],
+  ['a dollar-quoted string', 'SELECT $$ a;b $$;', ['SELECT $$ a;b $$'], ''],
   ['comments', '-- no;\nSELECT 1; // no;\n/* no;\n */ SELECT 2;', ['SELECT 1', 'SELECT 2'], ''],
-  ['signs that begin no comment', 'SELECT 4-2 / 1;', ['SELECT 4-2 / 1'], ''],
+  ['minus and division operators', 'SELECT 4-2 / 1;', ['SELECT 4-2 / 1'], ''],
   ['a batch', 'BEGIN BATCH UPDATE a; UPDATE b; APPLY BATCH;', ['BEGIN BATCH UPDATE a; UPDATE b; APPLY BATCH'], ''],
   ['nothing', ' ; \n;', [], ''],
 ])('%s', (_what, text, statements, rest) => {
   expect(cutStatements(text)).toEqual({ statements, rest });
 });
 
-test('a comment of several lines goes on', () => {
+test('a block comment continues across inputs', () => {
   const { rest } = cutStatements('/* SELECT 1;\n');
   expect(cutStatements(`${rest}SELECT 2; */ SELECT 3;`).statements).toEqual(['SELECT 3']);
 });

@@ -1,4 +1,4 @@
-/** An upgrade begins with a way back, repairs nothing while versions are mixed, and rewrites files only when they are not. */
+/** Tests the preconditions and step order of a major version upgrade. */
 
 import { expect, test } from '@jest/globals';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
@@ -39,16 +39,18 @@ async function upgrade({ done = '', forgotten = '', backupHours = 1 }) {
   return did;
 }
 
-test('the ring is repaired, the witness goes first, and files come last', async () =>
+test('repairs, restarts the witness first, and upgrades SSTables last', async () =>
   expect(await upgrade({})).toEqual(['repair', 'ring-5', 'ring-1', 'ring-3', 'ring-2', 'ring-4', 'rewrite']));
 
-test.each(['', 'ring-5'])('no node that serves goes without a fresh backup (tried before: %s)', async (done) =>
-  expect(await upgrade({ done, backupHours: 37 })).toEqual([
-    expect.stringContaining('there is none of ring-1 from the last 36'),
-  ]),
+test.each(['', 'ring-5'])(
+  'requires a recent backup before restarting a serving node (already upgraded: %s)',
+  async (done) =>
+    expect(await upgrade({ done, backupHours: 37 })).toEqual([
+      expect.stringContaining('there is none of ring-1 from the last 36'),
+    ]),
 );
 
-test('one that has begun goes on, without a repair and whatever backups there are', async () =>
+test('resumes without a repair or a backup check', async () =>
   expect(await upgrade({ done: 'ring-1', backupHours: 37 })).toEqual([
     'ring-5',
     'ring-3',
@@ -57,13 +59,13 @@ test('one that has begun goes on, without a repair and whatever backups there ar
     'rewrite',
   ]));
 
-test('no file is rewritten while a node has kept its image', async () =>
+test('upgrades no SSTables while a node runs the old version', async () =>
   expect((await upgrade({ forgotten: 'ring-4' })).slice(-2)).toEqual([
     'ring-2',
     expect.stringContaining('Cassandra 5.0 and 6.0'),
   ]));
 
-test('5.1 is another major version than 5.0, and 5.0.10 is not', () => {
+test('treats 5.1 as a new major version, but not 5.0.10', () => {
   expect(() => refuseMixedMajors(['5.0.9', '5.1.0'])).toThrow('5.0 and 5.1');
   expect(() => refuseMixedMajors(['5.0.9', '5.0.10'])).not.toThrow();
 });
